@@ -30,6 +30,8 @@ export class ViewFs implements FileSystem {
   /** Files of the machine by their path in the view, where memory has an empty file. */
   readonly #links = new Map<string, string>();
   readonly #overflow: Overflow | undefined;
+  /** The machine's paths of the files that overflowed. Their writers remove them by these. */
+  readonly #overflowed = new Set<string>();
 
   constructor(root: string, env: Env, overflow?: Overflow) {
     this.#overflow = overflow;
@@ -54,6 +56,7 @@ export class ViewFs implements FileSystem {
     const outside = mode === 'create' ? this.#overflow?.(path) : null;
     if (typeof outside === 'string') {
       await this.link(outside, path);
+      this.#overflowed.add(outside);
       return this.#base.open(outside, mode);
     }
     const link = this.#links.get(path);
@@ -133,6 +136,7 @@ export class ViewFs implements FileSystem {
   }
 
   async remove(path: string): Promise<void> {
+    if (this.#overflowed.has(path)) return this.#base.remove(path);
     if (!this.#isOwn(path)) throw this.#refuse(path);
     await this.#memory.remove(path);
     for (const known of [...this.#links.keys()]) {

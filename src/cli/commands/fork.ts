@@ -35,6 +35,11 @@ const ASKED: ReadonlySet<string> = new Set([
   ...'diff explain list describe exists stats'.split(' '),
 ]);
 
+/** Commands that read the cells of no table but one that their words name. */
+const OF_NAMED_TABLE: ReadonlySet<string> = new Set(
+  'get scan count list describe exists'.split(' '),
+);
+
 interface ForkFlags extends TargetOptions {
   readonly tables?: string;
   readonly withoutTransactions?: boolean;
@@ -94,7 +99,7 @@ async function at(
 ): Promise<void> {
   const [name] = words;
   if (name === undefined) throw new UsageError('at needs a command, such as: at DIR scan TABLE');
-  const store = await openInPlace(dir, flags, context, ASKED.has(name));
+  const store = await openInPlace(dir, flags, context, words);
   if (store === null) return;
   const { asOf, json } = flags;
   const isBackup =
@@ -115,20 +120,23 @@ async function openInPlace(
   dir: string,
   { asOf, id, store }: { readonly asOf?: AsOf; readonly id?: string; readonly store?: string },
   context: CliContext,
-  mayAsk: boolean,
+  [name = '', ...words]: readonly string[],
 ): Promise<EmbeddedConnection | 'served' | null> {
+  const readsCells = (table: string): boolean =>
+    !OF_NAMED_TABLE.has(name) || words.some((word) => `:${word}`.endsWith(`:${table}`));
   const progress = workProgress(context, 'opening');
   try {
     return await guarded(context, progress, () =>
       openReadOnly(context.io.env, dir, {
         ...progress.options,
+        readsCells,
         ...(asOf === undefined || asOf === 'now' ? {} : { asOf }),
         ...(id === undefined ? {} : { id }),
         ...(store === undefined ? {} : { store }),
       }),
     );
   } catch (error) {
-    if (!(error instanceof FolderLockedException) || !mayAsk) throw error;
+    if (!(error instanceof FolderLockedException) || !ASKED.has(name)) throw error;
     return 'served';
   }
 }

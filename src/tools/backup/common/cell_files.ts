@@ -18,11 +18,12 @@ export interface OpenedCells {
   readonly close: () => Promise<void>;
 }
 
-/** Opens the given rows of files in the data folder. The caller closes them. */
+/** Opens the given rows of files, by default in the data folder. The caller closes them. */
 export async function openCells<F extends Pick<FileRecord, 'path' | 'stamp' | 'maxTimestamp'>>(
   { env, layout }: BackupHost,
   files: readonly F[],
   rowsOf: (file: F) => RowRange,
+  locate: (path: string) => Promise<string> | string = (path) => layout.resolve(path),
 ): Promise<OpenedCells> {
   const cache = new BlockCache(CACHE_BYTES);
   const readers: HFileReader[] = [];
@@ -34,7 +35,7 @@ export async function openCells<F extends Pick<FileRecord, 'path' | 'stamp' | 'm
   try {
     for (const file of files) {
       const stamped = { stamp: readerStampOf(file) };
-      const reader = await HFileReader.open(env.fs, layout.resolve(file.path), cache, stamped);
+      const reader = await HFileReader.open(env.fs, await locate(file.path), cache, stamped);
       readers.push(reader);
       const { fromRow, toRow } = rowsOf(file);
       const cursor = reader.cursor({ cacheBlocks: false, sequential: true });

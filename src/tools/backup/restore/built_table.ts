@@ -15,7 +15,7 @@ import { familySettings } from '../../../base/model/index.ts';
 import type { FamilySettings, TableSchema } from '../../../base/model/index.ts';
 import { Memstore, regionIndexOf } from '../../../storage/region/index.ts';
 import { syncFolders } from '../common/checked_file.ts';
-import type { Work } from '../../work/index.ts';
+import { type Work, sideBySide } from '../../work/index.ts';
 import { drainerOf, firstOfKeys, openCells } from '../common/cell_files.ts';
 import type { OpenedCells } from '../common/cell_files.ts';
 import { groupBy } from '../common/group_by.ts';
@@ -38,6 +38,13 @@ interface Gathered {
   readonly region: number;
   readonly family: string;
   readonly memstore: Memstore;
+}
+
+/** A file that stays in its backup until it is clear that no rewrite replaces it. */
+interface DeferredFile {
+  /** Returns the verified original's path. */
+  locate(): Promise<string>;
+  copy(): Promise<void>;
 }
 
 type CellTest = (cell: CellView) => boolean;
@@ -177,9 +184,11 @@ export class BuiltTable {
   }
 
   #open(group: readonly BuiltFile[]): Promise<OpenedCells> {
+    const builder = this.#builder;
     const rows = this.rowsOf(group[0]!.region);
     const files = group.map(({ facts }) => facts);
-    return openCells(this.#builder.engine, files, ({ reference }) => reference ?? rows);
+    const locate = (path: string): Promise<string> => builder.locate(path);
+    return openCells(builder.engine, files, ({ reference }) => reference ?? rows, locate);
   }
 
   /** Adds a file with the cells of `source`, unless that has none. */
@@ -219,6 +228,7 @@ export class TableBuilder {
   readonly tables: BuiltTable[] = [];
   readonly #gatherBytesMax: number;
   readonly #made = new Set<string>();
+  readonly #deferred = new Map<string, DeferredFile>();
   /** Memory of the cells gathered. */
   gatheredBytes = 0;
   /** The greatest write number in files that were rewritten, whose cells may be gone. */
@@ -241,7 +251,24 @@ export class TableBuilder {
     this.#made.add(path);
   }
 
+  /** Notes that the file `path` does not exist before `copyDeferred`. */
+  defer(path: string, file: DeferredFile): void {
+    this.#deferred.set(path, file);
+  }
+
+  /** Returns where a file of a table can be read. Throws CorruptionException. */
+  async locate(path: string): Promise<string> {
+    return (await this.#deferred.get(path)?.locate()) ?? this.engine.layout.resolve(path);
+  }
+
+  /** Copies the deferred files that the tables still have. */
+  async copyDeferred(parallel: number): Promise<void> {
+    await sideBySide([...this.#deferred.values()], parallel, (file) => file.copy());
+    this.#deferred.clear();
+  }
+
   async unmake(path: string): Promise<void> {
+    this.#deferred.delete(path);
     await this.engine.env.fs.remove(this.engine.layout.resolve(path));
     this.#made.delete(path);
   }

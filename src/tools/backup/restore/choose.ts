@@ -42,6 +42,8 @@ export interface RestoreChoice extends ChosenChain {
   readonly isForeign: boolean;
   /** The chain is the checkpoint of a fork, whose files lie in a data folder and have no CRCs. */
   readonly isCheckpoint?: boolean;
+  /** Returns false for a table whose cells will never be read, which spares it the drops. */
+  readonly readsCells?: ((table: string) => boolean) | undefined;
 }
 
 type LinesOf = (backups: readonly Backup[]) => Line[];

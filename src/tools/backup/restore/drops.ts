@@ -15,6 +15,12 @@ import type { FamilyTarget } from './restore_transactions.ts';
 
 const POLL_MS = 100;
 
+/** A rule of the chain, and the built family that it applies to. */
+export interface Drop {
+  readonly target: FamilyTarget;
+  readonly rule: DropRule;
+}
+
 /** Files of one region and family, and the rules that may drop their cells. */
 interface Redo {
   readonly table: BuiltTable;
@@ -28,7 +34,7 @@ interface Redo {
  */
 export async function repeatDrops(
   builder: TableBuilder,
-  drops: readonly { readonly target: FamilyTarget; readonly rule: DropRule }[],
+  drops: readonly Drop[],
   parallel: number,
 ): Promise<void> {
   const redos = [...groupBy(drops, ({ target }) => target)].flatMap(([target, ofFamily]) =>
@@ -55,9 +61,15 @@ function planRedos({ table, family }: FamilyTarget, all: readonly DropRule[]): R
   });
 }
 
-async function runRedo({ engine, work }: TableBuilder, redo: Redo): Promise<void> {
-  const { table, files, rules } = redo;
+async function runRedo(builder: TableBuilder, { table, files, rules }: Redo): Promise<void> {
+  const { engine, work } = builder;
   const { region, family } = files[0]!;
+  const inputs: RewriteInput['files'][number][] = [];
+  for (const { facts } of files) {
+    const { fromRow, toRow } = facts.reference ?? table.rowsOf(region);
+    const stamp = readerStampOf(facts);
+    inputs.push({ path: await builder.locate(facts.path), stamp, fromRow, toRow });
+  }
   const path = await table.newPath(region, family);
   work.begin(path);
   const { file } = await runRewrite(work, {
@@ -65,11 +77,7 @@ async function runRedo({ engine, work }: TableBuilder, redo: Redo): Promise<void
     rules,
     settings: familySettings(table.schema.families.find(({ name }) => name === family)!),
     memstores: [],
-    files: files.map(({ facts }) => {
-      const { fromRow, toRow } = facts.reference ?? table.rowsOf(region);
-      const stamp = readerStampOf(facts);
-      return { path: engine.layout.resolve(facts.path), stamp, fromRow, toRow };
-    }),
+    files: inputs,
     outputPath: engine.layout.resolve(path),
     historyPath: null,
     readHigh: NEWEST,

@@ -64,15 +64,11 @@ async function rehearse(
   const view = viewEnv(env, VIEW_ROOT);
   await view.fs.ensureFolder(VIEW_ROOT);
   // Dropping cells changes nothing in the report, and would rewrite the store's files in memory.
-  const chain = choice.chain.map((backup) => ({
-    ...backup,
-    parts: backup.parts.map((part) => ({ ...part, drops: [] })),
-  }));
   const report = await restoreNew(
     view,
     mirror.dir,
     `${VIEW_ROOT}/store`,
-    { ...choice, chain },
+    { ...choice, readsCells: () => false },
     {
       ...options,
       link: true,

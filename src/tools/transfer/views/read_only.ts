@@ -8,9 +8,11 @@ import type { Logger, OpenOptions, RegionServer } from '../../../core/engine/ind
 import type { DeleteHistory } from '../../../core/engine/state/delete_markers.ts';
 import {
   CorruptionException,
+  DiskFullException,
   FileNotFoundException,
   FolderLockedException,
   listIfPermitted,
+  parentOf,
   viewEnv,
 } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
@@ -25,7 +27,7 @@ import { DoNotRetryIOException } from '../../../base/model/index.ts';
 import { BACKUP_MANIFEST, type Backup, sizeOf } from '../../backup/chain/format.ts';
 import { holdsBackups } from '../../backup/chain/chains.ts';
 import { leaseBackups } from '../../backup/manage/readers.ts';
-import { chooseForRestore } from '../../backup/restore/choose.ts';
+import { type RestoreChoice, chooseForRestore } from '../../backup/restore/choose.ts';
 import { restoreNew } from '../../backup/restore/restore.ts';
 import type { WorkOptions } from '../../work/index.ts';
 
@@ -53,6 +55,8 @@ export interface ReadOnlyOptions extends WorkOptions {
   /** Receives the log messages of the store that is opened. Default: none. */
   readonly logger?: Logger;
 }
+
+type ViewOptions = ReadOnlyOptions & Pick<RestoreChoice, 'readsCells'>;
 
 /** A read-only connection to a data folder or a backup. Writes throw DoNotRetryIOException. */
 export class ReadOnlyConnection extends EmbeddedConnection {
@@ -86,11 +90,12 @@ export class ReadOnlyConnection extends EmbeddedConnection {
 /**
  * Opens `dir`: a data folder, a folder of backups, or one backup of it. Writes throw DoNotRetryIOException. Throws
  * FolderLockedException for a data folder that is in use, FileNotFoundException, and what restoring throws.
+ * The caller must read no cell of a table for which `readsCells` returns false.
  */
 export async function openReadOnly(
   env: Env,
   dir: string,
-  options: ReadOnlyOptions = {},
+  options: ViewOptions = {},
 ): Promise<ReadOnlyConnection> {
   refuseBucket(dir, 'read tables in');
   const view = await openView(env, await resolveDataFolder(env.fs, dir), options);
@@ -98,11 +103,7 @@ export async function openReadOnly(
   return view;
 }
 
-async function openView(
-  env: Env,
-  dir: string,
-  options: ReadOnlyOptions,
-): Promise<ReadOnlyConnection> {
+async function openView(env: Env, dir: string, options: ViewOptions): Promise<ReadOnlyConnection> {
   const backup = await backupAt(env, dir, options.id ?? null);
   if (backup !== null) return openBackup(env, backup, options);
   await refuseUnlessFree(env, dir);
@@ -118,7 +119,7 @@ const openIn = (view: Env, { logger }: ReadOnlyOptions): Promise<RegionServer> =
 async function openBackup(
   env: Env,
   { dest, id }: { readonly dest: string; readonly id: string | null },
-  options: ReadOnlyOptions,
+  { readsCells, ...options }: ViewOptions,
 ): Promise<ReadOnlyConnection> {
   const lease = await leaseBackups(env, dest, (set) =>
     chooseForRestore(env, set, null, { ...options, ...(id === null ? {} : { id }) }),
@@ -136,7 +137,8 @@ async function openBackup(
         : null,
     );
     await view.fs.ensureFolder(VIEW_ROOT);
-    const { tso } = await restoreNew(view, dest, VIEW_STORE, lease.choice, {
+    const choice = { ...lease.choice, readsCells };
+    const { tso } = await restoreNew(view, dest, VIEW_STORE, choice, {
       ...options,
       link: true,
       // A read-only view could never decide them.
@@ -145,7 +147,12 @@ async function openBackup(
     return new ReadOnlyConnection(await openIn(view, options), tso, release);
   } catch (error) {
     await release();
-    throw error;
+    if (temp === undefined || !(error instanceof DiskFullException)) throw error;
+    throw new DiskFullException(
+      `cannot read ${dest} in place: the temporary folder ${parentOf(temp)} has no space for the tables that were compacted since the full backup; set TMPDIR to a folder with space for them`,
+      temp,
+      { cause: error },
+    );
   }
 }
 

@@ -2,8 +2,11 @@
 import { expect, test } from 'vitest';
 import { listDrops } from '../../../../src/core/engine/index.ts';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
-import { deleteBackups, planRestore, restoreBackup } from '../../../../src/tools/backup/index.ts';
+import { deleteBackups, mergeBackups } from '../../../../src/tools/backup/index.ts';
+import { planRestore, restoreBackup } from '../../../../src/tools/backup/index.ts';
+import { decodeSealed, encodeSealed } from '../../../../src/tools/backup/common/sealed_json.ts';
 import { openReadOnly } from '../../../../src/tools/transfer/index.ts';
+import { CliHarness, words } from '../../../support/cli.ts';
 import { Site, TO } from '../../../support/scheduled.ts';
 
 /** Returns a store with the row `a` and a full backup. */
@@ -119,4 +122,111 @@ test('a large chain is rewritten once, and its view is built in a temporary fold
   expect(await fs.stat('/temp')).toBeNull();
   await restoreBackup(site.env, TO, '/restored');
   expect(await sizesOf('/restored/data')).toHaveLength(2);
+});
+
+/** Returns a site whose chain has a file of 8 MB that a compaction has rewritten since. */
+async function compactLarge() {
+  const site = await begin();
+  for (let i = 0; i < 80; i++) await site.put(`r${i}`, site.env.random.bytes(100_000));
+  await site.db.backups.create(TO);
+  await deleteAndPurge(site, 'r7');
+  await increment(site);
+  await site.db.close();
+  return site;
+}
+
+test('a restore needs no space for a copy of the files that it rewrites', async () => {
+  const site = await compactLarge();
+  const { disk } = site.machine;
+  disk.capacityBytes = disk.usedBytes + 10e6;
+  const { files } = await restoreBackup(site.env, TO, '/restored');
+  disk.capacityBytes = Infinity;
+  expect(files).toBe((await planRestore(site.env, TO, null, {})).files);
+  await site.fs.remove(TO);
+  await using restored = await openEmbedded('/restored', { env: site.env });
+  expect(await restored.table('t').count()).toBe(80);
+});
+
+test('a file that is rewritten from its backup is verified, also for one table', async () => {
+  const site = await compactLarge();
+  const full = (await site.backups()).at(-2)!;
+  const handle = await site.fs.open(`${TO}/${full.id}/${full.parts[0]!.files[0]!.path}`, 'write');
+  await handle.write(Buffer.from('damage'), 20);
+  await handle.close();
+  await expect(site.restored({ tables: ['t'] })).rejects.toThrow(`backup ${full.id} is damaged`);
+});
+
+test('a view names a temporary folder that is full, and a command rewrites only its table', async () => {
+  const cli = new CliHarness();
+  const { fs } = cli.env;
+  const db = await openEmbedded('/data', { env: cli.env, autoCompact: false });
+  for (const name of ['large', 'small']) await db.admin.createTable({ name, families: ['f'] });
+  const value = { 'f:q': Buffer.alloc(100_000) };
+  for (let i = 0; i < 700; i++) await db.table('large').put(`r${i}`, value);
+  await db.backups.create(TO);
+  await db.table('large').delete('r1');
+  await db.table('small').delete('a');
+  await db.admin.flush();
+  for (const name of ['large', 'small']) await db.admin.compact(name, { major: true });
+  await db.table('small').put('a', { 'f:q': 'again' }, { ts: 5 });
+  await db.backups.create(TO, { incremental: true });
+  await db.close();
+  Object.assign(cli.env, { newTempFolder: () => fs.ensureFolder('/temp').then(() => '/temp') });
+  fs.capacityBytes = fs.usedBytes + 1e6;
+  const at = (line: string) => cli.run(words(`at ${TO} ${line}`));
+  expect((await at('count large')).stderr).toMatch(/^DiskFullException: .*temporary.*TMPDIR/);
+  expect(await fs.stat('/temp')).toBeNull();
+  expect((await at('list')).stdout).toBe('large\nsmall\n');
+  expect((await at('get default:small a')).stdout).toContain('again');
+});
+
+/** Returns a closed store whose chain lacks a purge, and has the version of 0.9.0. */
+async function beginOldChain() {
+  const site = await begin();
+  await deleteAndPurge(site, 'a');
+  await increment(site);
+  await site.db.close();
+  for (const { id, format, version } of await site.backups()) {
+    const path = `${TO}/${id}/backup.json`;
+    const body = decodeSealed(await site.fs.readFile(path), path, { format, version });
+    for (const part of body.parts) delete part.drops;
+    await site.fs.remove(path);
+    const handle = await site.fs.open(path, 'create');
+    await handle.write(encodeSealed({ ...body, version: 8 }), 0);
+    await handle.close();
+  }
+  return site;
+}
+
+const writeAgain = ({ db }: Site) => db.table('t').put('a', { 'f:q': 'again' }, { ts: 5 });
+
+test.each(['as it is', 'continued', 'merged'])(
+  'or-full leaves a chain that does not record drops: %s',
+  async (state) => {
+    const site = await beginOldChain();
+    await site.open(null);
+    if (state === 'continued') expect((await increment(site)).kind).toBe('incremental');
+    const ids = (await site.backups()).map(({ id }) => id);
+    if (state === 'merged') await mergeBackups(site.env, TO, ids);
+    await writeAgain(site);
+    const next = () => site.db.backups.create(TO, { incremental: 'or-full' });
+    expect((await next()).whyFull).toContain('earlier release');
+    expect((await next()).kind).toBe('incremental');
+    expect(await site.restored()).toEqual({ a: 'again' });
+  },
+);
+
+test('automatic backups leave it once, and a sync does not wait for that', async () => {
+  const site = await beginOldChain();
+  let resume!: () => void;
+  const stalled = new Promise<void>((resolve) => (resume = resolve));
+  site.beforeOpen = (path) => path.startsWith(TO) && path.includes('/files/') && stalled;
+  await site.open();
+  await writeAgain(site);
+  await site.db.backups.sync();
+  expect(await site.kinds()).toMatch(/^fi+$/);
+  resume();
+  for (let minute = 0; minute < 3; minute++) await site.pass();
+  expect((await site.kinds()).replaceAll('i', '')).toBe('ff');
+  expect(await site.restored()).toEqual({ a: 'again' });
 });
