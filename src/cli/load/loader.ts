@@ -15,6 +15,8 @@ export type LineOutcome =
 
 /** The destination of the lines. */
 export interface LineWriter {
+  /** The lines wait for a commit, so a failure keeps none. */
+  readonly isStaged?: boolean;
   add(put: LinePut): void;
   /** Writes the puts since the last call, and returns their outcomes. */
   write(): Promise<readonly LineOutcome[]>;
@@ -72,7 +74,7 @@ export class TooManyBadLinesException extends DoNotRetryIOException {
   override readonly code: string = 'TooManyBadLinesException';
 }
 
-/** Loads until the end or `isStopped`. Throws an error that is not about one line. */
+/** Loads until the end or `isStopped`. Throws an error that is not about one line, with what is kept. */
 export async function loadLines(
   writer: LineWriter,
   source: AsyncIterable<readonly LoadLine[]>,
@@ -80,12 +82,18 @@ export async function loadLines(
   report: LoadReport,
 ): Promise<LoadFigures> {
   const loader = new Loader(writer, options, report);
-  for await (const lines of source) {
-    await loader.take(lines);
-    if (loader.figures.isStopped) return loader.figures;
+  try {
+    for await (const lines of source) {
+      await loader.take(lines);
+      if (loader.figures.isStopped) return loader.figures;
+    }
+    await loader.flush();
+    return loader.figures;
+  } catch (error) {
+    if (writer.isStaged === true) throw error;
+    const kept = loader.describeKept() ?? (lacksSpace(error) ? 'No line was loaded' : null);
+    throw kept === null ? error : withKept(error, kept);
   }
-  await loader.flush();
-  return loader.figures;
 }
 
 class Loader {
@@ -103,6 +111,10 @@ class Loader {
   #pending: { readonly line: number; readonly cells: number }[] = [];
   #pendingBytes = 0;
   #lastBad = '';
+  /** The lines that were written after the first one that failed. */
+  #laterLines = 0;
+  /** The lines of a batch that has no outcomes, as after a lost connection. */
+  #doubtfulLines = 0;
 
   constructor(writer: LineWriter, options: LoadOptions, report: LoadReport) {
     this.#writer = writer;
@@ -139,7 +151,9 @@ class Loader {
     this.#pending = [];
     this.#pendingBytes = 0;
     if (pending.length > 0) {
+      this.#doubtfulLines = pending.length;
       const outcomes = await this.#writer.write();
+      this.#doubtfulLines = 0;
       for (const [index, outcome] of outcomes.entries()) {
         const { line, cells } = pending[index]!;
         if (outcome.ok && outcome.processed === false) {
@@ -151,7 +165,8 @@ class Loader {
           this.#bad(line, outcome.error.message);
         } else {
           const later = outcomes.slice(index).filter((one) => one.ok && one.processed !== false);
-          throw withKept(outcome.error, this.#describeKept(later.length));
+          this.#laterLines = later.length;
+          throw outcome.error;
         }
         this.figures.lastLine = line;
       }
@@ -162,12 +177,15 @@ class Loader {
     this.#report.progress(this.figures);
   }
 
-  /** `laterLines` were written after the first line that failed. */
-  #describeKept(laterLines: number): string {
+  /** Returns what the table has of a load that has failed; null if it has nothing. */
+  describeKept(): string | null {
     const { lines, lastLine } = this.figures;
-    if (lines + laterLines === 0) return 'No line was loaded';
+    const [laterLines, doubtful] = [this.#laterLines, this.#doubtfulLines];
+    const perhaps = doubtful === 0 ? '' : `; it may have some of the next ${doubtful} too`;
+    if (lines + laterLines === 0)
+      return doubtful === 0 ? null : `The table may keep some of the first ${doubtful} line(s)`;
     const further = laterLines === 0 ? '' : `, and ${laterLines} later one(s)`;
-    return `The table keeps ${lines + laterLines} loaded line(s): the good ones up to line ${lastLine}${further}`;
+    return `The table keeps ${lines + laterLines} loaded line(s): the good ones up to line ${lastLine}${further}${perhaps}`;
   }
 
   #bad(line: number, reason: string): void {
@@ -177,11 +195,8 @@ class Loader {
   }
 
   #checkBadLines(): void {
-    const { badLines, lines } = this.figures;
+    const { badLines } = this.figures;
     if (badLines <= this.#options.errorsMax) return;
-    const kept = `. ${this.#describeKept(0)}`;
-    throw new TooManyBadLinesException(
-      `${badLines} bad lines, the last is ${this.#lastBad}${lines > 0 ? kept : ''}`,
-    );
+    throw new TooManyBadLinesException(`${badLines} bad lines, the last is ${this.#lastBad}`);
   }
 }

@@ -19,6 +19,7 @@ export class NeedsBatches extends Error {}
 type Ranking = readonly (RankedColumn & { readonly at: number })[];
 
 export class StagedWriter implements LineWriter {
+  readonly isStaged = true;
   readonly #staged: StagedRows;
   readonly #rule: ExpiryRule | null;
   readonly #namesOf = namesFinder();

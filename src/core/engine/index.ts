@@ -90,7 +90,7 @@ export { NATIVE_TIMING, ROW_LEAD_MS_MAX, lastRowMs } from './commit/row_times.ts
 export { asAutomatic } from './install/installer.ts';
 export type { WriteFence } from './commit/admission.ts';
 export { StagedRows } from './runs/staged_rows.ts';
-export { lacksSpace, withKept } from './runs/kept_rows.ts';
+export { lacksSpace, throwKeptAtClose, withKept } from './runs/kept_rows.ts';
 export { allowsRuns } from './runs/rule.ts';
 export { OFFER_VERSION, type Offer } from './install/head.ts';
 export { Secondary, SecondaryCache } from './open/secondary.ts';

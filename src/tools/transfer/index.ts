@@ -30,3 +30,4 @@ export { diffMoments, diffStores } from './views/diff.ts';
 export type { DiffOptions, Difference, TableDifference } from './views/diff.ts';
 export { replayInto, replayToHFiles, withLogSource } from './tables/wal_replay.ts';
 export type { LogSource, ReplayOptions, ReplayReport } from './tables/wal_replay.ts';
+export { makeDurable } from './tables/table_import.ts';

@@ -31,6 +31,9 @@ interface CloseDependencies {
   readonly lateSyncs: LateSyncs;
 }
 
+/** A close has lost cells that were in no WAL. To programs it is a plain IoException. */
+export class CloseLossException extends IoException {}
+
 /** Returns the regions whose memstores may hold cells that are in no WAL. */
 export const findUnlogged = ({ log, catalog }: CloseDependencies): RegionPlace[] =>
   log === null || log.unloggedTables.size === 0
@@ -53,7 +56,7 @@ export function findCloseLoss(deps: CloseDependencies, cause: unknown): IoExcept
     others.length === 0
       ? `table ${name} since its`
       : `tables ${[name, ...others].join(', ')} since their`;
-  return new IoException(
+  return new CloseLossException(
     `failed to flush at close: the SKIP_WAL writes to ${tables} last flush are lost: ${toError(cause).message}`,
     layout.dir,
     { cause },

@@ -12,7 +12,7 @@ import type { RegionServer } from '../region_server.ts';
 import type { TableState } from '../state/table_state.ts';
 import { seeTable } from '../write/locked_commit.ts';
 import { GROUP_BYTES } from '../write/put_group.ts';
-import { withKept } from './kept_rows.ts';
+import { lacksSpace, withKept } from './kept_rows.ts';
 import { EDIT_HEADER_SIZE, ROW_HEADER_SIZE, editCells, editEnd, editFamily } from './packed_row.ts';
 import { keyOf, type PackedRow } from './packed_row.ts';
 import type { Piece } from './row_merge.ts';
@@ -24,7 +24,7 @@ export const fitsMemstores = ({ settings }: RegionServer, recordBytesMax: number
 /**
  * Commits rows with distinct keys that are new to the table, in which each record follows its entries.
  * `durability` is 0 for that of the families. Returns the number of rows once they are acknowledged.
- * Throws what a put throws; the commits before that stay, and a lack of space counts their rows.
+ * Throws what a put throws; the commits before that stay, and the error counts their rows.
  */
 export async function logRows(
   engine: RegionServer,
@@ -40,6 +40,7 @@ export async function logRows(
       for (const row of group) if (findIndexFamily(table, row) >= 0) entries++;
     }
   } catch (error) {
+    if (count === 0 && !lacksSpace(error)) throw error;
     throw withKept(error, `Table ${table.name} keeps the first ${count - entries} row(s)`);
   }
   await engine.rows.acknowledged(engine.readPoint.appliedTso);

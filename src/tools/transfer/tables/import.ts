@@ -39,7 +39,7 @@ import type { Counts, ImportContext, ImportOptions, ImportedTable } from './tabl
  * Imports a folder, the newest chain of a series, or several exports with the oldest first. Throws
  * TableNotFoundException, IllegalArgumentException for a gap or a wrong order, CorruptionException
  * (all before anything is written, unless `skipVerify`), ExportFormatException,
- * InterruptedIOException, and what writing throws. After a lack of space, the message says what is kept.
+ * InterruptedIOException, and what writing throws. Once it writes, the message says what is kept.
  */
 export async function importTables(
   store: Connection | RemoteConnection,
@@ -69,10 +69,16 @@ export async function importTables(
     chosen,
   };
   const plan = { chosen, missing, warnings };
-  const results = await writeTables(context, plan).catch(async (error: unknown) => {
-    if (lacksSpace(error)) throw withKept(error, await describeKept(context));
-    throw await explainRefusal(context, plan, error).catch(() => error);
+  const explain = (error: unknown): Promise<unknown> =>
+    explainRefusal(context, plan, error).catch(() => error);
+  const refuse = async (error: unknown): Promise<never> => {
+    throw await explain(error);
+  };
+  await prepareTargets(context, chosen, missing).catch(refuse);
+  const runs = await writeTables(context, plan).catch(async (error: unknown) => {
+    throw await addKept(context, await explain(error));
   });
+  const results = await finishTables(context, plan, runs).catch(refuse);
   if (!(store instanceof EmbeddedConnection) || options.tables !== undefined) return results;
   for (const [table, warning] of describeDropped(store.engine, sources)) {
     if (results.some((one) => one.table === table)) continue;
@@ -99,8 +105,8 @@ function chainImportOf(
   return readChainImport(store.engine, chain, choiceOf(table, options));
 }
 
-/** Returns what the tables have of an import that has failed. */
-async function describeKept({ store, chosen }: ImportContext): Promise<string> {
+/** Returns the error of a write, with what the tables have of the import. */
+async function addKept({ store, chosen }: ImportContext, error: unknown): Promise<unknown> {
   const kept: string[] = [];
   for (const target of new Set(chosen.map((one) => one.target))) {
     const hasRows = async (): Promise<boolean> =>
@@ -109,8 +115,11 @@ async function describeKept({ store, chosen }: ImportContext): Promise<string> {
     // A user of HBase may be allowed to write a table, but not to read it.
     if (await hasRows().catch(() => true)) kept.push(target);
   }
-  if (kept.length === 0) return 'No row was imported';
-  return `The import is incomplete, and the rows that it has written so far stay in ${kept.join(', ')}: run it again to add the rest`;
+  if (kept.length === 0) return lacksSpace(error) ? withKept(error, 'No row was imported') : error;
+  return withKept(
+    error,
+    `The import is incomplete, and the rows that it has written so far stay in ${kept.join(', ')}: run it again to add the rest`,
+  );
 }
 
 /** Returns the error of a duplicate or a missing family with the import's warnings; any other as it is. */
@@ -160,13 +169,12 @@ async function beginChain(context: ImportContext, chain: readonly Chosen[]): Pro
   };
 }
 
-/** Writes the chosen tables, builds their indexes, and returns the result of each. */
+/** Writes the chosen tables, and returns the run of each. */
 async function writeTables(
   context: ImportContext,
-  { chosen, missing, warnings }: ImportPlan,
-): Promise<ImportedTable[]> {
-  const { store, work, options } = context;
-  await prepareTargets(context, chosen, missing);
+  { chosen, warnings }: ImportPlan,
+): Promise<ChainRun[]> {
+  const { store, options } = context;
   const runs: ChainRun[] = [];
   for (const chain of chainsOf(chosen)) runs.push(await beginChain(context, chain));
   const runOf = new Map(runs.flatMap((run) => run.chain.map((one) => [one, run] as const)));
@@ -186,6 +194,16 @@ async function writeTables(
       runOf.get(one)!.gap ??= gap;
     }
   }
+  return runs;
+}
+
+/** Builds the indexes of the written tables, and returns the result of each. */
+async function finishTables(
+  context: ImportContext,
+  { missing, warnings }: ImportPlan,
+  runs: readonly ChainRun[],
+): Promise<ImportedTable[]> {
+  const { store, work } = context;
   const targets = runs.map(({ target }) => target);
   const indexes = await buildUnready(store, targets, work, 'All records are imported', {
     isStrict: true,
