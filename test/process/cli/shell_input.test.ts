@@ -80,6 +80,6 @@ test('an argument that is not UTF-8 is refused before any change', () => {
     env: { ...process.env, CLI },
     input: Buffer.from(script.join('\n'), 'latin1'),
   });
-  expect(`${ran.stdout}`).toMatch(/status 2\nstatus 2\n[^]*q\nM\ufffdller,c\nstatus 0\n$/);
-  expect(`${ran.stderr}`).toMatch(/^UsageError: argument 3 is not UTF-8.*\\xNN/);
+  expect(ran.stdout.toString()).toMatch(/status 2\nstatus 2\n[^]*q\nM\ufffdller,c\nstatus 0\n$/);
+  expect(ran.stderr.toString()).toMatch(/^UsageError: argument 3 is not UTF-8.*\\xNN/);
 });

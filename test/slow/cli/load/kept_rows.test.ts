@@ -28,7 +28,7 @@ test('an import that meets a bad line, but none that is refused before its first
   await cli.run(words(LOAD), { stdin: LINES, stdinChunkBytes: 4096 });
   await cli.run(words('export t out --format jsonl'));
   const part = cli.env.fs.paths().find((path) => /out\/.*\.jsonl$/.test(path))!;
-  await cli.writeFile(part, `${Buffer.from(await cli.env.fs.readFile(part))}{bad\n`);
+  await cli.writeFile(part, `${Buffer.from(await cli.env.fs.readFile(part)).toString()}{bad\n`);
   expect((await cli.run(words('import out --table t'))).stderr).not.toContain('incomplete');
   const { stderr } = await cli.run(words('import out --table t --skip-verify'));
   expect(stderr).toMatch(/20001.*The import is incomplete.* stay in t: /);
