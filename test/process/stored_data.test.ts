@@ -568,7 +568,10 @@ describe.each(RELEASES.slice(5))('formats since 0.5.0, written by %s', (release)
     const db = await open(path.join(work, 'lost'), { env: machine(), backup });
     await db.table('t').put('third', { 'f:q': 'x' }, { ts: 1 });
     await db.close();
-    expect((await list()).filter(({ kind }) => kind === 'full')).toEqual([before[0]]);
+    const after = await list();
+    expect(after[before.length]).toMatchObject({ parentId: before.at(-1).id, leased: true });
+    // The old chain records no drops, so a new one follows.
+    expect(after.filter(({ kind }) => kind === 'full')).toMatchObject([before[0], { version: 9 }]);
     await expectThreeRuns(to);
   });
 
