@@ -29,7 +29,7 @@ export {
   openEmbedded,
   openStore,
 } from './open.ts';
-export { checkOpenMistakes } from './open_checks.ts';
+export { checkFolder } from './open_checks.ts';
 export type { StoreOptions } from './open.ts';
 export {
   OPEN_OPTIONS,

@@ -80,7 +80,7 @@ export interface StoreOptions extends OpenOptions {
   readonly answerCommands?: boolean;
   /** Throws for a call that is probably a mistake, instead of warning. Default false. */
   readonly strict?: boolean;
-  /** Says that the store is meant to have no folder, and to keep nothing after its close. */
+  /** Opens a store in memory, which keeps nothing after its close. Needed if the folder is undefined. */
   readonly inMemory?: boolean;
 }
 

@@ -34,30 +34,17 @@ export function checkOpen(
   // The caller of `openShared` has checked the options of a holder.
   const mistakes = user === 'holder' ? Mistakes.IGNORED : new Mistakes(options);
   const isProgram = user === 'program';
-  checkOpenMistakes(
-    dir,
-    isProgram ? options : { ...options, inMemory: dir === undefined },
-    mistakes,
-  );
+  if (isProgram) checkFolder(dir, options.inMemory);
   return isProgram ? mistakes : Mistakes.IGNORED;
 }
 
-/** Reports the probable mistakes of `open` and `openShared`. Throws IllegalArgumentException. */
-export function checkOpenMistakes(
-  dir: string | undefined,
-  options: CheckedOptions,
-  mistakes: Mistakes,
-): void {
-  const { inMemory, strict, durability, mustExist } = options;
+/** Throws IllegalArgumentException unless there is either a folder or the option `inMemory`. */
+export function checkFolder(dir: string | undefined, inMemory: boolean | undefined): void {
   if (inMemory === (dir !== undefined)) {
     throw new IllegalArgumentException(`inMemory is ${inMemory}, but the folder is ${shown(dir)}`);
   }
   if (dir !== undefined || inMemory === true) return;
-  // Before `inMemory`, undefined was the only way to pass options to a store in memory.
-  const isAlone = Object.entries(options).every(
-    ([name, one]) => name === 'strict' || one === undefined,
+  throw new IllegalArgumentException(
+    'The folder of open is undefined: pass a folder or, for a store in memory that keeps nothing, the option inMemory: true',
   );
-  if (!isAlone && strict !== true && mustExist !== true && durability !== 'FSYNC_WAL') return;
-  const text = 'The folder of open is undefined, so the store is in memory and keeps nothing';
-  mistakes.report('CELLAR_UNSET_FOLDER', text);
 }

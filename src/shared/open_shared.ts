@@ -1,7 +1,7 @@
 /** `openShared`: one folder for several processes. */
 import { FolderConnection, parseTimeout } from '../protocol/client/index.ts';
 import type { SharedConnection } from '../protocol/client/index.ts';
-import { checkOpenMistakes, parseBackupOption } from '../embedded/index.ts';
+import { checkFolder, parseBackupOption } from '../embedded/index.ts';
 import type { StoreOptions } from '../embedded/index.ts';
 import { settingsOf } from '../core/engine/index.ts';
 import { realEnv } from '../io/index.ts';
@@ -67,7 +67,7 @@ export async function openShared(
     throw new IllegalArgumentException(
       `localReads must be true or false, not ${shown(localReads)}`,
     );
-  checkOpenMistakes(folder, options, mistakes);
+  checkFolder(folder, (options as StoreOptions).inMemory);
   const env = realEnv({ workersMax: 0 });
   // The paths are resolved now, because the working directory or a link may change before a takeover.
   const to = backup === undefined ? null : parseBackupOption(backup, env.fs).to;

@@ -86,7 +86,9 @@ export async function startFlood({ port, connectClient, nextBatch, counts }, row
     if (running[index] === CLIENT_BATCHES_MAX) return;
     running[index]++;
     const put = () => ({ put: rowOf(randomInt(ROWS)), values: { 'f:a': value } });
-    const batch = clients[index].table('soak').batch(Array.from({ length: BATCH_ROWS }, put));
+    const batch = clients[index]
+      .table('soak')
+      .batch(Array.from({ length: BATCH_ROWS }, put), { throwOnError: false });
     const isOk = batch.then((outcomes) => outcomes.every(({ ok }) => ok));
     void isOk.then(count, () => count(false)).then(() => running[index]--);
   };

@@ -19,5 +19,5 @@ export { LANGUAGE_FILTERS } from './language_filters.ts';
 export { Meter } from './meter.ts';
 export { passesRow, rowConditionOf } from './row_condition.ts';
 export type { ColumnCondition, RowCondition } from './row_condition.ts';
-export { BinaryComparator } from './comparators.ts';
+export { BinaryComparator, LongComparator } from './comparators.ts';
 export { judgesWholeRows, testedColumns } from './tested_columns.ts';

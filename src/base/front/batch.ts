@@ -1,6 +1,9 @@
 /** The requests of a batch, whose operations succeed or fail one by one. */
+import { withCallers } from '../../io/index.ts';
 import { IllegalArgumentException, requireArray } from '../model/index.ts';
+import { batchWith } from '../model/conveniences.ts';
 import type {
+  BatchOptions,
   CheckAndMutate,
   CheckAndMutateOutcome,
   Operation,
@@ -37,6 +40,12 @@ export function toRequest(operation: Operation): BatchRequest {
 /** The outcome of an operation that has succeeded. */
 export type Done = Extract<OperationOutcome, { ok: true }>;
 
+/** Returns the outcome of a batch of one operation, or throws its error. */
+export function doneOf([outcome]: readonly OperationOutcome[]): Done {
+  if (outcome!.ok) return outcome!;
+  throw withCallers(outcome!.error);
+}
+
 /** Returns a table's methods that write one row, each of which passes its operation to `run`. */
 export const writesThrough = (
   run: (operation: Operation) => Promise<Done>,
@@ -50,9 +59,13 @@ export const writesThrough = (
     run({ checkAndMutate: row, condition, action }) as never,
 });
 
-/** Runs `checkAndMutateAll` as a batch. Throws IllegalArgumentException for any other operation. */
+/**
+ * Runs `checkAndMutateAll` as a batch. Throws as `batchWith` does, and IllegalArgumentException for
+ * any other operation.
+ */
 export async function checkAndMutateAll(
   checks: readonly CheckAndMutate[],
+  given: BatchOptions | undefined,
   batch: (operations: readonly Operation[]) => Promise<OperationOutcome[]>,
 ): Promise<CheckAndMutateOutcome[]> {
   requireArray(checks, 'checks');
@@ -61,5 +74,8 @@ export async function checkAndMutateAll(
     if ('checkAndMutate' in check) continue;
     throw new IllegalArgumentException('checkAndMutateAll takes checkAndMutate operations');
   }
-  return (await batch(checks)) as CheckAndMutateOutcome[];
+  // As the callback of `map`, the method gets an index here.
+  const options = typeof given === 'number' ? undefined : given;
+  const outcomes = await batchWith(options, () => batch(checks), 'checkAndMutateAll');
+  return outcomes as CheckAndMutateOutcome[];
 }

@@ -1,16 +1,25 @@
 /** The options of `changes`, and the selection of rows by their prefix. */
 import { equalBytes } from '../cell/index.ts';
 import type { Change, ChangeCell, ChangesOptions } from '../model/change.ts';
-import { toArgumentBytes } from '../model/index.ts';
+import { IllegalArgumentException, shown, toArgumentBytes } from '../model/index.ts';
+import { refuseUnsetPrefix } from './reads.ts';
 
 const PASSED_ON = ['from', 'to', 'tables', 'follow', 'signal', 'heartbeatMs'] as const;
 export const CHANGES_OPTIONS: readonly string[] = [...PASSED_ON, 'table', 'prefix'];
 
 /**
  * Returns a copy of the known options, with `table` among `tables`. Throws
- * IllegalArgumentException for a wrong prefix.
+ * IllegalArgumentException for a wrong prefix or position.
  */
 export function toChanges(given: ChangesOptions): ChangesOptions {
+  refuseUnsetPrefix(given);
+  for (const name of ['from', 'to'] as const) {
+    const tso: unknown = given[name];
+    if (tso === undefined || typeof tso === 'bigint') continue;
+    throw new IllegalArgumentException(
+      `The option ${name} of changes must be a TSO (bigint), not ${shown(tso)}: convert a saved one with BigInt(text)`,
+    );
+  }
   const { table = null, tables, prefix = null } = given;
   const passed = PASSED_ON.filter((name) => given[name] !== undefined);
   return {

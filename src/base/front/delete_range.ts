@@ -13,6 +13,7 @@ import type {
   Scanner,
 } from '../model/index.ts';
 import { toDurability } from '../mutation/index.ts';
+import { ALL_OUTCOMES } from '../model/conveniences.ts';
 
 const PAGE_ROWS = 1000;
 const OPTION_NAMES: ReadonlySet<string> = new Set([
@@ -55,7 +56,9 @@ export async function deleteRange(
   }
   checkOptionNames(given, OPTION_NAMES, 'deleteRange');
   // Members that are getters of a class would be lost in a spread.
-  const members = [...OPTION_NAMES].map((name) => [name, Reflect.get(given, name) as unknown]);
+  const members = [...OPTION_NAMES]
+    .filter((name) => name in given)
+    .map((name) => [name, Reflect.get(given, name) as unknown]);
   const options = Object.fromEntries(members) as DeleteRangeOptions;
   const { all = false, durability, ...range } = options;
   if (typeof all !== 'boolean') {
@@ -81,6 +84,11 @@ export async function deleteRange(
   if (!all && range.asOf !== undefined) {
     throw new IllegalArgumentException(
       'asOf only selects the rows of deleteRange, whose later values are deleted too. If you want that, add all: true',
+    );
+  }
+  if (unset === 'prefix') {
+    throw new IllegalArgumentException(
+      'the prefix of deleteRange is undefined. To delete without that bound, leave the option out',
     );
   }
   return deleteScanned(rows, range, durability === undefined ? {} : { durability }, 'deleteRange');
@@ -109,7 +117,8 @@ export async function deleteScanned(
       await fill(pending, scanner);
       if (pending.length === 0) return count;
       if (regions === null) {
-        const outcomes = await table.batch(pending.splice(0).map((row) => ({ delete: row, spec })));
+        const deletes = pending.splice(0).map((row) => ({ delete: row, spec }));
+        const outcomes = await table.batch(deletes, ALL_OUTCOMES);
         count += outcomes.filter(({ ok }) => ok).length;
         for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
         continue;

@@ -1,9 +1,9 @@
 /**
  * The split policies of a connection's tables, for the calls that do not get them from the store:
  * transactions on Apache HBase, and a remote declared table's `mutateRows`.
- * They serve only to find probable mistakes.
+ * They serve to find probable mistakes, and the tenant of a transaction's bare target.
  */
-import { splitGroupsOf } from '../model/descriptors/split_policy.ts';
+import { splitGroupsOf, tenantLengthOf } from '../model/descriptors/split_policy.ts';
 import type { SplitGroups } from '../model/descriptors/split_policy.ts';
 import type { TableSchema } from '../model/index.ts';
 
@@ -61,6 +61,23 @@ export class DescribedPolicies {
       const holds = groups !== null && test(groups);
       current.hasShownMistake ||= holds;
       return holds;
+    });
+  }
+
+  /** As `PrefixScope#tenantLength`. */
+  tenantLength(
+    table: string,
+    target: Uint8Array,
+    enough: number,
+    describe: (limits: Limits) => Promise<TableSchema>,
+  ): number | Promise<number> {
+    const kept = this.#tables.get(table)?.groups ?? null;
+    const length =
+      kept === null || kept instanceof Promise ? Infinity : tenantLengthOf(kept, target);
+    if (length <= enough) return length;
+    return describe(LIMITS).then((schema) => {
+      this.keep(table, schema);
+      return tenantLengthOf(splitGroupsOf(schema), target);
     });
   }
 

@@ -62,7 +62,7 @@ export function rangesOf(keys: Keys, form: RowArgument, first: unknown): RowRang
 /** Returns the rows of a transaction's `{ prefix }`; null for any other target. */
 export function rangeOfTarget(given: unknown, work: unknown): RowRange | null {
   const region = ifValid(() => toRegionTransact('', given as TransactTarget, work).region);
-  if (region === null || region.covers === 'region') return null;
+  if (region === null || region.covers === 'region' || region.covers === 'tenant') return null;
   const prefix = region.target as Uint8Array;
   return region.covers === 'key' ? rangeOfRow(prefix) : rangesOf(UNTYPED, 'range', { prefix })[0]!;
 }

@@ -18,6 +18,11 @@ export interface PrefixScope extends TransactRegion {
   readonly keyed: KeyedTable;
   /** Returns whether `test` holds for the table's split policy; false if that is unknown. Never rejects. */
   testPolicy(test: (groups: SplitGroups) => boolean): boolean | Promise<boolean>;
+  /**
+   * Returns how many first bytes of the target name its tenant. A kept policy will do if that is at
+   * most `enough`. Rejects if the table cannot be described.
+   */
+  tenantLength(enough: number): number | Promise<number>;
 }
 
 interface RegionReader {

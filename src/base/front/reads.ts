@@ -35,7 +35,9 @@ const PLAIN_READ: ReadRequest = { spec: READ_DEFAULT, asOf: undefined };
 /** Returns the request for the options of `get` or `getMany`. */
 export function toRead(options: ReadOptions | undefined): ReadRequest {
   if (options === undefined) return PLAIN_READ;
-  return { spec: normalizeRead(options), asOf: copyArgument(options.asOf) };
+  const spec = normalizeRead(options);
+  if (spec.families === null) refuseEmptyColumns(options);
+  return { spec, asOf: copyArgument(options.asOf) };
 }
 
 /** Returns the request for the options of `exists`. */
@@ -46,7 +48,28 @@ export function toExists(options: ReadOptions | undefined): ReadRequest {
 
 /** Returns the request for the options of `scan` or `count`. */
 export function toScan(options: ScanOptions | undefined): ScanRequest {
-  return { spec: normalizeScan(options), asOf: copyArgument(options?.asOf) };
+  const spec = normalizeScan(options);
+  if (options !== undefined && options !== null) {
+    refuseUnsetPrefix(options);
+    if (spec.families === null) refuseEmptyColumns(options);
+  }
+  return { spec, asOf: copyArgument(options?.asOf) };
+}
+
+/** Refuses lists that name no column between them, which HBase takes for all columns. */
+export function refuseEmptyColumns({ columns, families }: ReadOptions): void {
+  if ((columns ?? families) === undefined || columns?.length || families?.length) return;
+  throw new IllegalArgumentException(
+    `The option ${columns ? 'columns' : 'families'} is empty, which would read all columns: name some, skip the read, or omit the option if you mean that`,
+  );
+}
+
+/** Refuses a `prefix` that is named but unset, which is mostly a variable that has no value. */
+export function refuseUnsetPrefix(options: { readonly prefix?: unknown }): void {
+  if (!('prefix' in options) || (options.prefix ?? null) !== null) return;
+  throw new IllegalArgumentException(
+    `The option prefix is ${shown(options.prefix)}, which would read all rows: give it a value, or omit the option if you mean that`,
+  );
 }
 
 /** Returns copies of the rows of `getMany`. */

@@ -1,6 +1,7 @@
 /**
- * Reports the selectors that are named but empty or unset, and so widen a delete or a condition.
- * The arguments are the caller's and still unchecked: whatever is malformed fails later.
+ * Refuses the selectors that are named but empty or unset, and so would widen a delete or a condition.
+ * The arguments are the caller's and still unchecked: whatever is malformed fails later. Functions
+ * throw IllegalArgumentException.
  */
 import { isDate } from '../../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
@@ -15,7 +16,7 @@ const isEmpty = (value: unknown): boolean =>
 
 const onTable = (table?: string): string => (table === undefined ? '' : ` on table ${table}`);
 
-/** Reports an option that is present without a value. `effect` says what the call does instead. */
+/** Refuses an option that is present without a value. `effect` says what the call would do. */
 export function checkSelector(
   { mistakes, operation, table }: CheckedCall,
   options: unknown,
@@ -23,31 +24,35 @@ export function checkSelector(
   effect: string,
 ): void {
   if (!isObject(options) || !(option in options) || !isEmpty(options[option])) return;
+  if (!mistakes.isOwnCall) return;
   const value = Array.isArray(options[option]) ? 'empty' : String(options[option]);
-  const text = `The option ${option} of ${operation}${onTable(table)} is ${value}, so ${effect}`;
-  mistakes.report('CELLAR_EMPTY_SELECTOR', text, { table, option });
+  throw new IllegalArgumentException(
+    `The option ${option} of ${operation}${onTable(table)} is ${value}, which would ${effect}: give it a value, skip the call, or omit the option if you mean that`,
+  );
 }
 
 /** Whether a value is a Set or a Map with entries. Code that reads its members sees none of them. */
 const isFilledCollection = (value: unknown): boolean =>
   isObject(value) && Symbol.iterator in value && Number(Reflect.get(value, 'size')) > 0;
 
-/** Also throws IllegalArgumentException for columns in a Set, which would delete the whole row. */
+/** Also refuses columns in a Set, which would delete the whole row. */
 export function checkDeleteSpec(call: CheckedCall, spec: unknown): void {
   if (!isObject(spec)) return;
   if (isFilledCollection(spec))
     throw new IllegalArgumentException('delete takes { columns: [...] }, not a Set or a Map');
   if (isDate(spec) || typeof spec['then'] === 'function' || spec['size'] === 0) {
     const { mistakes, operation, table } = call;
-    const text = `The option spec of ${operation}${onTable(table)} is a Date, a promise or an empty collection, so the whole row is deleted`;
-    return mistakes.report('CELLAR_EMPTY_SELECTOR', text, { table, option: 'spec' });
+    if (!mistakes.isOwnCall) return;
+    throw new IllegalArgumentException(
+      `The option spec of ${operation}${onTable(table)} is a Date, a promise or an empty collection, which would delete the whole row: write { ts } or { columns: [...] }`,
+    );
   }
   // The delete itself refuses null.
   if (spec['ts'] === null || DELETE_LISTS.some((list) => spec[list] === null)) return;
   if (DELETE_LISTS.every((list) => isEmpty(spec[list]))) {
-    for (const list of DELETE_LISTS) checkSelector(call, spec, list, 'the whole row is deleted');
+    for (const list of DELETE_LISTS) checkSelector(call, spec, list, 'delete the whole row');
   }
-  checkSelector(call, spec, 'ts', 'the current values are deleted too');
+  checkSelector(call, spec, 'ts', 'delete the current values too');
 }
 
 export function checkCondition(call: CheckedCall, condition: unknown): void {
@@ -56,8 +61,8 @@ export function checkCondition(call: CheckedCall, condition: unknown): void {
   const { filter } = condition;
   const isList = isObject(filter) && filter['type'] === 'FilterList';
   const given = isList ? { filter: filter['filters'] } : condition;
-  checkSelector(call, given, 'filter', 'the condition holds for any row that exists');
-  checkSelector(call, condition, 'timeRange', 'the condition sees cells of any time');
+  checkSelector(call, given, 'filter', 'let the condition hold for any row that exists');
+  checkSelector(call, condition, 'timeRange', 'let the condition see cells of any time');
 }
 
 /** Checks one operation of a batch or a load, or a list of them. */

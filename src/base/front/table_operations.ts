@@ -23,6 +23,7 @@ import type { CallerMutation } from '../mutation/index.ts';
 import type { OperationList } from './operation_list.ts';
 import { guardPrefix } from './prefix_guard.ts';
 import type { PrefixGuard } from './prefix_guard.ts';
+import { toRead, toScan } from './reads.ts';
 import { scanInTransaction } from './prefix_scan.ts';
 import type { PrefixScope, TransactScan } from './prefix_scan.ts';
 import { allOf, existsIn, isFound } from './transaction_backend.ts';
@@ -53,7 +54,7 @@ export class TableOperations {
   get(given: Bytes, options: ReadOptions | undefined): Promise<Result | null> {
     return this.list.add(false, () => {
       const row = ownRow(given);
-      const spec = readable(normalizeRead(options));
+      const spec = readable(toRead(options).spec);
       return () => this.backend.get(row, spec);
     });
   }
@@ -61,18 +62,25 @@ export class TableOperations {
   exists(given: Bytes, options: ReadOptions | undefined): Promise<boolean> {
     return this.list.add(false, () => {
       const row = ownRow(given);
-      const spec = readable(normalizeRead(options));
+      const spec = readable(toRead(options).spec);
       return () => existsIn(this.backend, row, spec);
     });
   }
 
   /** For `keeps`, see `TransactScan`. */
   scan(options: ScanOptions | undefined, keeps: TransactScan['keeps']): Promise<Result[]> {
-    return this.list.add(false, () => {
-      const given = readable(normalizeScan(options));
-      const spec = this.#guard?.checkScan(given) ?? given;
+    const reach = this.#guard?.reachOfScans();
+    // A scan that waits for the split policy must not see the writes after it.
+    return this.list.add(reach instanceof Promise, () => {
+      const given = readable(toScan(options).spec);
       const hasPrefix = toArgumentBytes(options?.prefix ?? '', 'prefix').length > 0;
-      return () => scanInTransaction(this.#unguarded, this.#prefix, { spec, hasPrefix, keeps });
+      const prepare = (prefix: Uint8Array | undefined): (() => Promise<Result[]>) => {
+        const spec = prefix === undefined ? given : this.#guard!.checkScan(given, prefix);
+        return () => scanInTransaction(this.#unguarded, this.#prefix, { spec, hasPrefix, keeps });
+      };
+      return reach instanceof Promise
+        ? () => reach.then((prefix) => prepare(prefix)())
+        : prepare(reach);
     });
   }
 

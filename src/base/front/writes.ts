@@ -9,6 +9,7 @@ import {
 import type {
   Bytes,
   Condition,
+  Mistakes,
   MutateRowsOptions,
   MutateRowsResult,
   Mutation,
@@ -22,6 +23,7 @@ import {
   cellKeysOf,
   checkMutations,
   columnKey,
+  hasLostPut,
   isDelta,
   ownRow,
   toByteCondition,
@@ -95,7 +97,7 @@ export async function mutateRows(
   checkMutations(given);
   let mutations = given.map(toByteMutation);
   if (mutations.some(isDelta)) {
-    checkChangedOnce(mutations);
+    checkChangedOnce('mutateRows', mutations);
     mutations = mutations.map((one) => (isDelta(one) ? { ...one, returnResults: false } : one));
   }
   const conditions = toRowConditions(options);
@@ -126,10 +128,29 @@ export function refuseMisplacedConditions(options: unknown): void {
 }
 
 /**
+ * Throws IllegalArgumentException for the writes of a program's call that would lose each other. They
+ * share a timestamp, and start from the stored row.
+ */
+export function refuseLostWrites(
+  mistakes: Mistakes,
+  table: string,
+  { kind, mutations }: WriteRequest,
+): void {
+  if (kind === 'single' || !mistakes.isOwnCall) return;
+  if (mutations.length > 1 && hasLostPut(mutations)) {
+    throw new IllegalArgumentException(
+      `A delete of ${kind} on table ${table} would hide a write after it, because they share a timestamp: use replace(row, values), or transact`,
+    );
+  }
+  // `mutateRows` has checked that for every caller.
+  if (kind !== 'mutateRows' && mutations.some(isDelta)) checkChangedOnce(kind, mutations);
+}
+
+/**
  * Refuses a second write of a column that is incremented or appended to. Each would start from the
  * stored value and only the last would stay, so a transfer from an account to itself would add money.
  */
-function checkChangedOnce(mutations: readonly CallerMutation[]): void {
+function checkChangedOnce(operation: string, mutations: readonly CallerMutation[]): void {
   const wasDelta = new Map<string, boolean>();
   for (const mutation of mutations) {
     if (mutation.type === MUTATE_DELETE) continue;
@@ -138,7 +159,7 @@ function checkChangedOnce(mutations: readonly CallerMutation[]): void {
       const key = `${row.length} ${mapKeyOf(row)}${columnKey(family, qualifier)}`;
       if (wasDelta.has(key) && (wasDelta.get(key)! || isDelta(mutation))) {
         throw new IllegalArgumentException(
-          `mutateRows writes column ${family}:${toStringBinary(qualifier)} of row '${toStringBinary(row)}' twice, and an increment or append would not see the other write: combine them, or use transact`,
+          `${operation} writes column ${family}:${toStringBinary(qualifier)} of row '${toStringBinary(row)}' twice, and an increment or append would not see the other write: combine them, or use transact`,
         );
       }
       wasDelta.set(key, isDelta(mutation));

@@ -124,7 +124,10 @@ export interface PortableTable {
     action: Mutation | readonly Mutation[],
   ): Promise<CheckAndMutateResult>;
   /** Runs conditional mutations independently and returns an outcome for each. */
-  checkAndMutateAll(checks: readonly CheckAndMutate[]): Promise<CheckAndMutateOutcome[]>;
+  checkAndMutateAll(
+    checks: readonly CheckAndMutate[],
+    options?: BatchOptions,
+  ): Promise<CheckAndMutateOutcome[]>;
 }
 
 /**
@@ -466,16 +469,17 @@ export interface Table extends PortableTable {
    */
   explain(target: ExplainTarget): Promise<ReadExplanation>;
   /**
-   * Runs operations independently, in order for each row, and returns an outcome for each. A failed
-   * operation throws only with `throwOnError`.
+   * Runs operations independently, in order for each row, and returns an outcome for each. After it
+   * has tried them all, it throws the first failure, with all `outcomes` on the error.
    *
    * @example
    * ```js
-   * const outcomes = await people.batch([
+   * const operations = [
    *   { put: 'cy', values: { 'd:city': 'Lima' } },
-   *   { put: 'di', values: { 'unknown:city': 'Kyiv' } },
+   *   { delete: 'di', spec: { families: ['unknown'] } },
    *   { delete: 'bo' },
-   * ]);
+   * ];
+   * const outcomes = await people.batch(operations, { throwOnError: false });
    * console.log(outcomes.map(({ ok }) => ok)); // [ true, false, true ]
    * ```
    */
@@ -586,7 +590,7 @@ export interface Table extends PortableTable {
   ): Promise<CheckAndMutateResult>;
   /**
    * Runs conditional mutations independently, in order for each row, and returns an outcome for
-   * each. One failure does not throw.
+   * each. It throws as `batch` does. A condition that does not hold is no failure.
    *
    * @example
    * ```js
@@ -600,12 +604,16 @@ export interface Table extends PortableTable {
    * console.log(outcomes.map((one) => one.ok && one.processed)); // [ false, true ]
    * ```
    */
-  checkAndMutateAll(checks: readonly CheckAndMutate[]): Promise<CheckAndMutateOutcome[]>;
+  checkAndMutateAll(
+    checks: readonly CheckAndMutate[],
+    options?: BatchOptions,
+  ): Promise<CheckAndMutateOutcome[]>;
 }
 
 /**
- * The rows of `table.transact`. `{ prefix }` covers exactly the rows that begin with it. The others
- * cover a whole region: that of a row or a bare prefix, or the one of this encoded or full name.
+ * The rows of `table.transact`. `{ prefix }` covers exactly the rows that begin with it. A row or
+ * a bare prefix also covers its tenant under the table's split policy. `{ region }` covers the region
+ * of this encoded or full name.
  */
 export type TransactTarget = { readonly prefix: Bytes } | Bytes | { readonly region: string };
 
@@ -1009,11 +1017,11 @@ export interface Admin {
   listTables(options?: { namespace?: string; pattern?: string }): Promise<string[]>;
 }
 
-/** The options of {@link Table.batch}. */
+/** The options of {@link Table.batch} and {@link Table.checkAndMutateAll}. */
 export interface BatchOptions {
   /**
-   * Throws the first failure after every operation was tried. Those that succeeded stay. Default
-   * false.
+   * Whether to throw the first failure after every operation was tried. Those that succeeded stay,
+   * and the error's `outcomes` lists all. With false, the call returns that list. Default true.
    */
   readonly throwOnError?: boolean;
 }

@@ -1,7 +1,7 @@
 /** Options and methods that every kind of connection builds alike on its basic operations. */
 import { toError, withCallers } from '../../io/index.ts';
 import type { BatchOptions, CreateTableOptions, FailedOperation } from './api.ts';
-import { checkOptionNames, requireArray } from './values.ts';
+import { booleanOf, checkOptionNames, requireArray } from './values.ts';
 
 const CREATE_NAMES: ReadonlySet<string> = new Set(['ifNotExists']);
 const BATCH_NAMES: ReadonlySet<string> = new Set(['throwOnError']);
@@ -21,16 +21,40 @@ export async function createWith(
   }
 }
 
-/** Runs `batch`. Under `throwOnError`, throws the error of the first operation that failed. */
+/** The options of a batch whose caller looks at each outcome. */
+export const ALL_OUTCOMES: BatchOptions = Object.freeze({ throwOnError: false });
+
+/**
+ * Runs `batch`. Unless `throwOnError` is false, throws the error of the first operation that failed,
+ * with all `outcomes`.
+ */
 export async function batchWith<Outcome extends { readonly ok: true } | FailedOperation>(
-  options: BatchOptions,
+  options: BatchOptions | undefined,
   batch: () => Promise<Outcome[]>,
+  operation: string = 'batch',
 ): Promise<Outcome[]> {
-  checkOptionNames(options, BATCH_NAMES, 'batch');
-  const { throwOnError } = options;
+  if (options !== undefined) checkOptionNames(options, BATCH_NAMES, operation);
+  const throws = booleanOf('throwOnError', options?.throwOnError, true);
   const outcomes = await batch();
-  if (throwOnError === true) for (const one of outcomes) if (!one.ok) throw withCallers(one.error);
+  if (throws) for (const one of outcomes) if (!one.ok) throw withOutcomes(one.error, outcomes);
   return outcomes;
+}
+
+/** Returns a copy, because a store that has failed gives one error object to all its callers. */
+function withOutcomes(error: Error, outcomes: readonly unknown[]): Error {
+  const copy = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(error) as object) as Error;
+  // A logger that prints the error's members must not print every row of the batch.
+  const hidden = (value: unknown): PropertyDescriptor => ({
+    value,
+    writable: true,
+    configurable: true,
+  });
+  Object.defineProperties(copy, {
+    ...Object.getOwnPropertyDescriptors(error),
+    stack: hidden(error.stack),
+    outcomes: hidden(outcomes),
+  });
+  return withCallers(copy);
 }
 
 /** Returns the outcome of an operation that threw `error`. */

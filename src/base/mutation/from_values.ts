@@ -20,7 +20,7 @@ import {
   putU32,
   toStringBinary,
 } from '../cell/index.ts';
-import { BinaryComparator, filterMaker } from '../filter/index.ts';
+import { BinaryComparator, LongComparator, filterMaker } from '../filter/index.ts';
 import {
   ALL_TIME,
   IllegalArgumentException,
@@ -38,6 +38,7 @@ import {
 } from '../model/index.ts';
 import type { Bytes, Column, Condition, Mutation, Value } from '../model/index.ts';
 import { checkMutations, nonceBytes } from './arguments.ts';
+import { isExact } from './counters.ts';
 import { toDurability } from './durability.ts';
 import { MUTATE_APPEND, MUTATE_DELETE, MUTATE_INCREMENT, MUTATE_PUT } from './mutation.ts';
 import type { CallerCondition, CallerMutation, MutateType } from './mutation.ts';
@@ -59,6 +60,12 @@ const COLUMN_CONDITION_MEMBERS: ReadonlySet<string> = new Set([
   'operator',
   'value',
   'timeRange',
+]);
+const ORDERINGS: ReadonlySet<string> = new Set([
+  'LESS',
+  'LESS_OR_EQUAL',
+  'GREATER',
+  'GREATER_OR_EQUAL',
 ]);
 const FILTER_CONDITION_MEMBERS: ReadonlySet<string> = new Set(['filter', 'timeRange']);
 
@@ -153,15 +160,24 @@ export function toByteCondition(row: Uint8Array, condition: Condition): CallerCo
   const value =
     condition.value === null ? EMPTY : owned(condition.value, toValueBytes(condition.value));
   const { family, qualifier } = splitColumn(condition.column);
+  const number =
+    typeof condition.value === 'bigint' && ORDERINGS.has(operator) ? condition.value : null;
   const comparison = {
     family,
     qualifier: typeof condition.column === 'string' ? qualifier : Buffer.from(qualifier),
     operator,
-    comparator: new BinaryComparator(value),
+    comparator: number === null ? new BinaryComparator(value) : new LongComparator(number),
     isEmpty: value.length === 0,
   };
   const timeRange = toTimeRange(condition.timeRange, 'timeRange');
-  return { row, comparison, filter: null, timeRange, givenValue: value, givenFilter: null };
+  return {
+    row,
+    comparison,
+    filter: null,
+    timeRange,
+    givenValue: number ?? value,
+    givenFilter: null,
+  };
 }
 
 /** A cell whose bytes are still the caller's. */
@@ -239,6 +255,7 @@ class CellList implements CellSink {
       erases: this.#ttlMs > 0 && isErasingTtl(options?.ttl),
       timeRange: isDelta ? toTimeRange(options?.timeRange, 'timeRange') : ALL_TIME,
       returnResults: options?.returnResults !== false,
+      isExact: isExact(options),
       nonce: options?.nonce === undefined ? null : nonceBytes(options.nonce),
       onHidden,
     };

@@ -2,6 +2,7 @@
 export * from './arguments.ts';
 export * from './cell_keys.ts';
 export * from './copied_cells.ts';
+export * from './counters.ts';
 export * from './delete_order.ts';
 export * from './durability.ts';
 export * from './from_values.ts';

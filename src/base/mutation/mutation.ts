@@ -54,6 +54,8 @@ export interface ByteMutation {
   /** Of increments and appends: which old values count. */
   readonly timeRange: TimeRangeSpec;
   readonly returnResults: boolean;
+  /** Of an increment: a sum that does not fit 64 bits is refused, where HBase's wraps around. */
+  readonly isExact?: boolean;
   /** Group and nonce, 16 bytes; null for none. */
   readonly nonce: Uint8Array | null;
 }
@@ -81,7 +83,8 @@ export const isReplacement = (mutation: ByteMutation): mutation is Replacement =
 
 /** A condition that was converted from a caller's values. It keeps copies of them for a client. */
 export interface CallerCondition extends ByteCondition {
-  readonly givenValue: Uint8Array;
+  /** A bigint is compared as a signed number. */
+  readonly givenValue: Uint8Array | bigint;
   readonly givenFilter: FilterInput | null;
 }
 

@@ -38,10 +38,9 @@ import type { CellColumn, CellKey } from './cell_keys.ts';
 import { toByteMutation } from './from_values.ts';
 import { MUTATE_PUT, limitedSizeAt } from './mutation.ts';
 import type { ByteMutation, CallerMutation, Replacement } from './mutation.ts';
+import { AHEAD_MS_MAX } from '../model/times.ts';
 
 const OPTION_NAMES: ReadonlySet<string> = new Set(['columns', 'ttl', 'durability', 'nonce']);
-/** A replace waits for a cell that is this far ahead of the clock, as a hot counter may be. */
-const WAIT_MS_MAX = 1000;
 
 /** Returns the byte form of a replace. Throws as `toByteMutation` does. */
 export function toReplacement(row: Bytes, values: Values, given: ReplaceOptions = {}): Replacement {
@@ -121,7 +120,7 @@ export interface ReplacePlan {
 /** Returns what to commit, and when. Throws DoNotRetryIOException if that is too far ahead. */
 export function planReplace(replacement: Replacement, survey: RowSurvey): ReplacePlan {
   const { stored, unreadTs, raw, nowMs, keepsOneVersion } = survey;
-  const horizon = BigInt(Math.floor(nowMs) + WAIT_MS_MAX);
+  const horizon = BigInt(Math.floor(nowMs) + AHEAD_MS_MAX);
   const refuse = (what: string, ts: bigint, remedy: string): never => {
     throw new DoNotRetryIOException(
       `Cannot replace row ${shownRecord(survey.table, replacement.row)}: ${what} has timestamp ${ts}, which is ahead of the clock. ${remedy}`,

@@ -59,6 +59,7 @@ const DELTA_OPTIONS: ReadonlySet<string> = new Set([
   'returnResults',
   'timeRange',
 ]);
+const INCREMENT_OPTIONS: ReadonlySet<string> = new Set([...DELTA_OPTIONS, 'isExact']);
 const PUT_OPTIONS: ReadonlySet<string> = new Set([...DELTA_OPTIONS, 'onHidden']);
 const CELL_MEMBERS: ReadonlySet<string> = new Set(['family', 'qualifier', 'value', 'ts', 'ttl']);
 const AMOUNT_MEMBERS: ReadonlySet<string> = new Set(['family', 'qualifier', 'amount', 'ts', 'ttl']);
@@ -102,7 +103,7 @@ export function addIncrementCells(
   amounts: Amounts,
   options: IncrementOptions | undefined,
 ): void {
-  if (options !== undefined) checkOptionNames(options, DELTA_OPTIONS, 'increment');
+  if (options !== undefined) checkOptionNames(options, INCREMENT_OPTIONS, 'increment');
   const ts = toCellTimestamp(options?.ts);
   const ttlMs = toTtlMs(options?.ttl);
   if (isList(amounts)) {

@@ -4,7 +4,7 @@
  */
 import { StoreException, overriding } from '../../io/index.ts';
 import { copyArgument } from '../model/argument_copy.ts';
-import { failed } from '../model/conveniences.ts';
+import { ALL_OUTCOMES, failed } from '../model/conveniences.ts';
 import { normalizeScan, splitColumn } from '../model/index.ts';
 import type { ReadOptions, Result, ScanOptions, Scanner, Table } from '../model/index.ts';
 import { PagedScanner } from '../front/scanner.ts';
@@ -51,7 +51,7 @@ export function withLaterMapsEmpty(table: Table, { maps }: RecordSchema): Table 
       const gets = operations.map((one) =>
         'get' in one && !isPresent(one.options) ? copyArgument(one) : null,
       );
-      const outcomes = await table.batch(operations);
+      const outcomes = await table.batch(operations, ALL_OUTCOMES);
       for (const [i, one] of gets.entries()) {
         if (one === null || outcomes[i]!.ok || !lacksFamily(outcomes[i]!.error)) continue;
         outcomes[i] = await get(one.get, one.options).then(

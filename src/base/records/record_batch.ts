@@ -15,9 +15,10 @@ import { toRow } from '../model/index.ts';
 import type { CheckedCall, MutateRowsResult, RowCondition, Table } from '../model/index.ts';
 import type { Result, TypedOperation, TypedOutcome } from '../model/index.ts';
 import { namingTable, shownKey } from '../model/shown_keys.ts';
-import { rowOf } from '../mutation/index.ts';
+import { exactly, rowOf } from '../mutation/index.ts';
 import { needsTransact, parseConditions } from './record_conditions.ts';
 import { remedyFor, type Records } from './records.ts';
+import { checkTypedTs } from './typed_times.ts';
 
 const UPDATE_MEMBERS: ReadonlySet<string> = new Set(['update', 'values', 'options']);
 /** The kinds of mutation into which a typed `mutateRows` turns its operations. */
@@ -26,13 +27,14 @@ const LISTED_MAX = 5;
 
 /** Returns an outcome for each operation. Throws what `send` throws. */
 export async function runBatch(
+  table: Table,
   records: Records,
   operations: readonly TypedOperation<ColumnCodecs, unknown>[],
   send: (operations: Operation[]) => Promise<OperationOutcome[]>,
 ): Promise<TypedOutcome<ColumnCodecs>[]> {
   const all = await sendBatch(
     operations,
-    (one) => toStep(one, records),
+    (one) => toStep(one, table, records),
     async (steps) => {
       const outcomes = await send(steps.map(({ operation }) => operation));
       return outcomes.map((outcome, i) => decodeOutcome(outcome, steps[i]!));
@@ -51,7 +53,7 @@ interface Step {
 }
 
 /** Unknown members are passed on, for the table to refuse. */
-function toStep(one: TypedOperation<ColumnCodecs, unknown>, records: Records): Step {
+function toStep(one: TypedOperation<ColumnCodecs, unknown>, table: Table, records: Records): Step {
   const { schema, reads, writes } = records;
   const step = (operation: object): Step => ({
     operation: { ...one, ...operation } as Operation,
@@ -64,6 +66,7 @@ function toStep(one: TypedOperation<ColumnCodecs, unknown>, records: Records): S
   });
   requireObject(one, 'An operation');
   if ('put' in one) {
+    checkTypedTs(table, one.options);
     const values = writes.putting(one.values);
     return step({ put: schema.row(one.put), values, options: writes.options(one.options) });
   }
@@ -76,10 +79,13 @@ function toStep(one: TypedOperation<ColumnCodecs, unknown>, records: Records): S
     const [values, options] = [writes.replacing(one.values), writes.replaceOptions(one.options)];
     return step({ replace: schema.row(one.replace), values, options });
   }
-  if ('delete' in one)
+  if ('delete' in one) {
+    checkTypedTs(table, one.spec);
     return step({ delete: schema.row(one.delete), spec: writes.deleteSpec(one.spec) });
+  }
   if ('increment' in one) {
-    const options = writes.options(one.options);
+    checkTypedTs(table, one.options);
+    const options = writes.options(exactly(one.options));
     const [row, amounts] = [schema.row(one.increment), writes.amounts(one.amounts, options)];
     const plain = step({ increment: row, amounts, options });
     return records.guardsIncrement ? change(row, [plain.operation as Mutation]) : plain;
@@ -118,7 +124,7 @@ export async function mutateRecords(
   if (expiry !== null) throw needsTransact(call, "write records with expiry: 'record'");
   if (indexes?.maintained.length) throw needsTransact(call, 'maintain indexes on Apache HBase');
   const tested = parseConditions(call, schema, options);
-  const { mutations, rows, changed } = toRowsWrite(call, records, operations);
+  const { mutations, rows, changed } = toRowsWrite(call, table, records, operations);
   const checking = checkOneGroup(table, records, [...rows, ...tested.map(({ row }) => row)]);
   // A later write would overtake a call that waits here. Only HBase's client promises no order.
   if (checking !== null && !(SENT_AFTER in table)) await checking;
@@ -186,6 +192,7 @@ function checkOneGroup(
 /** Returns the mutations of the operations, their rows, and those that must be records already. */
 function toRowsWrite(
   call: CheckedCall,
+  table: Table,
   records: Records,
   operations: readonly TypedOperation<ColumnCodecs, unknown>[],
 ): { mutations: Mutation[]; rows: Iterable<Uint8Array>; changed: Uint8Array[] } {
@@ -193,7 +200,7 @@ function toRowsWrite(
   const written = new Map<string, Uint8Array>();
   const changed: Uint8Array[] = [];
   const mutations = Array.from(operations).flatMap((one) => {
-    const { operation } = toStep(one, records);
+    const { operation } = toStep(one, table, records);
     if ('get' in operation) throw needsTransact(call, 'get a record');
     if ('replace' in operation) throw needsTransact(call, 'replace a record');
     const isChange = 'checkAndMutate' in operation;

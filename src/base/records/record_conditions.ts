@@ -38,11 +38,13 @@ export function parseConditions(
   checkOptionNames(options, ROWS_OPTIONS, 'mutateRows');
   const { conditions = [] } = options;
   requireArray(conditions, 'conditions');
-  checkSelector(call, options, 'conditions', 'the write has no condition');
+  checkSelector(call, options, 'conditions', 'write without a condition');
   return Array.from(conditions, (one) => {
     const given = one as { readonly row: unknown; where?: unknown; exists?: boolean };
     checkOptionNames(given, CONDITION_MEMBERS, 'a condition');
     const row = Buffer.from(toRow(schema.row(given.row)));
+    if ('exists' in given && given.exists === undefined)
+      throw new IllegalArgumentException('exists must be true or false, not undefined');
     if (booleanOf('exists', given.exists, true))
       return { row, needsRecord: true, condition: matching(call, schema, given) };
     if (given.where === undefined)
@@ -60,7 +62,7 @@ function matching(
   const tests = given.where === undefined ? [] : parseWhere(schema, given.where);
   if (tests.length === 0) {
     const unset = 'where' in given ? { where: given.where && [] } : {};
-    checkSelector(call, unset, 'where', 'the condition holds for any record that exists');
+    checkSelector(call, unset, 'where', 'let the condition hold for any record that exists');
     return null;
   }
   // Equal documents may differ in their bytes, and only the client can decode them.

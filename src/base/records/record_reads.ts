@@ -29,6 +29,7 @@ import type { Field, FieldPart, RecordSchema } from './record_schema.ts';
 import { parseWhere } from './record_where.ts';
 import type { FieldTest } from './record_where.ts';
 import { rowFilterOf, withFilters } from './value_filters.ts';
+import { refuseEmptyColumns, toRead } from '../front/reads.ts';
 
 const HISTORY_NAMES: ReadonlySet<string> = new Set(['versions', 'timeRange', 'asOf']);
 const CELL_OPTIONS = ['batch', 'storeLimit', 'storeOffset', 'ts', 'familyTimeRanges'] as const;
@@ -94,6 +95,7 @@ export class RecordReads {
     const all = this.#all;
     const isExact = use === 'exact' && this.#schema.required.length > 0;
     if (given === undefined && !isExact) return all;
+    if (given !== undefined && given !== null) refuseEmptyColumns(given);
     const options = withOption<Query, 'columns'>(given, 'columns', this.#schema.columns);
     if (options.columns === this.#schema.columns) this.#checkWholeRows(options);
     const isPlain = options.columns === this.#schema.columns && options.filter === undefined;
@@ -209,7 +211,7 @@ export class RecordReads {
   /** Plans a read of the option `columns`. The columns that are only tested stay out of its result. */
   #ofColumns(given: ScanOptions, tests: FieldTest[]): ReadPlan {
     const { columns, families, filter } = given;
-    const named = normalizeRead({ columns, families } as ReadOptions).families;
+    const named = toRead({ columns, families } as ReadOptions).spec.families;
     const isNamed = (column: Column): boolean => selects(named, splitColumn(column));
     const tested = tests.map(({ part }): Column => part.column);
     if (filter !== undefined) tested.push(...testedColumns(filter));

@@ -2,8 +2,9 @@
 import { interruptible } from '../../io/index.ts';
 import { hiddenMembersOf } from '../model/argument_copy.ts';
 import { IllegalArgumentException, checkOptionNames, justAfter } from '../model/index.ts';
-import { normalizeScan, toRow } from '../model/index.ts';
+import { toRow } from '../model/index.ts';
 import type { PortableConnection, WatchEvent, WatchOptions } from '../model/index.ts';
+import { toScan } from '../front/reads.ts';
 import { VALUE_BOUNDS } from './key_range.ts';
 import { parseWhere } from './record_where.ts';
 import type { Records } from './records.ts';
@@ -24,7 +25,7 @@ export function watchRecords(
   checkOptionNames(given, OPTION_NAMES, 'watch');
   const { row, where, select, signal, ...bounds } = { ...hiddenMembersOf(given), ...given };
   const { options, decoder } = reads.plan({ where, select });
-  const { from, to } = normalizeScan(schema.toRange(bounds));
+  const { from, to } = toScan(schema.toRange(bounds)).spec;
   let range = { start: from, stop: to };
   // An unset variable must not watch the whole table, so an undefined row is refused as a key.
   if ('row' in given) {

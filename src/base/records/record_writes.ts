@@ -78,9 +78,11 @@ export class RecordWrites {
   replacing(record: object): Values {
     requireObject(record, 'Values of replace');
     if (isPlainObject(record) && Object.keys(record).length === 0) {
+      if (this.#schema.required.length > 0) throw emptyReplace();
       return {};
     }
     if (Object.values(record).every((value) => value === undefined)) {
+      if (this.#schema.required.length > 0) throw emptyReplace();
       throw new IllegalArgumentException(
         'Values of replace have no columns: to delete all, pass {}',
       );
@@ -247,6 +249,11 @@ export class RecordWrites {
 }
 
 const isDefined = (value: unknown): boolean => value !== undefined;
+
+const emptyReplace = (): Error =>
+  new IllegalArgumentException(
+    'A replace must give the required fields, but has no values: to remove the record, use delete',
+  );
 
 const nothingToPut = (): Error =>
   new IllegalArgumentException(

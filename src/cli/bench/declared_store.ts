@@ -46,7 +46,7 @@ export async function declareStore(
     put: (key, record) => table.put(key, cut(key, record)),
     async putBatch(keys, records) {
       const puts = keys.map((put, i) => ({ put, values: cut(put, records[i]!) }));
-      for (const outcome of await table.batch(puts)) if (!outcome.ok) throw outcome.error;
+      await table.batch(puts);
     },
     read: async (key, found) => collect(await table.get(key), found),
     async lookUp(key, record, found) {

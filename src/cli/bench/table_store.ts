@@ -39,7 +39,7 @@ export function tableStore(table: PortableTable, shape: Shape, use: TableUse = {
     put: (key, record) => table.put(key, cut(record)),
     async putBatch(keys, records) {
       const puts = keys.map((put, i) => ({ put, values: cut(records[i]!), ...putOptions }));
-      for (const outcome of await table.batch(puts)) if (!outcome.ok) throw outcome.error;
+      await table.batch(puts);
     },
     async read(key, found) {
       const result = await table.get(key, options);

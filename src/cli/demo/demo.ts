@@ -20,6 +20,7 @@ import {
   sourceCells,
 } from './data.ts';
 import type { DemoSet } from './data.ts';
+import { ALL_OUTCOMES } from '../../base/model/conveniences.ts';
 
 /** Quakes loaded, of how many. */
 export type DemoProgress = (done: number, total: number) => void;
@@ -92,7 +93,7 @@ async function loadQuakes(
 }
 
 async function writeAll(table: Table, operations: readonly Operation[]): Promise<void> {
-  for (const outcome of await table.batch(operations)) {
+  for (const outcome of await table.batch(operations, ALL_OUTCOMES)) {
     if (!outcome.ok) {
       const message = `loading the demo into table ${table.name} failed`;
       throw new DoNotRetryIOException(message, { cause: outcome.error });

@@ -4,6 +4,7 @@ import type { Operation, PortableTable } from '../../base/model/index.ts';
 import { lacksSpace, withKept } from '../../core/engine/index.ts';
 import { countCells, estimateSize, valuesMaker, type LinePut } from './line_put.ts';
 import { isOfOneLine, type LoadLine } from './plan.ts';
+import { ALL_OUTCOMES } from '../../base/model/conveniences.ts';
 
 /** Without --batch, a batch also ends at about this size. */
 export const BATCH_BYTES_MAX: number = 4 * 1024 * 1024;
@@ -30,7 +31,7 @@ export function batchWriter(table: PortableTable): LineWriter {
     add: (put) =>
       void operations.push({ put: put.row, values: valuesOf(put), options: put.options }),
     write: () =>
-      table.batch(operations.splice(0)).catch((error: unknown) => {
+      table.batch(operations.splice(0), ALL_OUTCOMES).catch((error: unknown) => {
         if (!lacksSpace(error)) throw error;
         return [{ ok: false, error }];
       }),

@@ -29,7 +29,7 @@ export type { OpenOptions, Settings } from './options.ts';
 export { type Logger, SILENT, warnOwner } from './logger.ts';
 export type { RegionService } from './region_service.ts';
 export { bypassError } from './state/table_indexes.ts';
-export { AHEAD_MS_MAX, aheadOfClock } from './write/index_values.ts';
+export { aheadOfClock } from './write/index_values.ts';
 export { findDeletedPut, findTtlOverwrite } from './write/version_rules.ts';
 export { ByteRows } from './write/rows.ts';
 export type { ResultBudget } from './write/rows.ts';

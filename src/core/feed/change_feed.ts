@@ -186,8 +186,11 @@ class Feed {
       if (this.#next < tso) this.#next = tso;
       this.#hold.advance(tso);
     } else if (this.#options.from < tso) {
+      const cause = this.#engine.oracle.knobs.enable_feature_binlog
+        ? 'binlog_ttl_seconds and binlog_max_bytes limit it, and it begins when enable_feature_binlog is set'
+        : 'enable_feature_binlog keeps it, but is off in the process that holds the folder: restart that process with it';
       throw new SnapshotTooOld(
-        `the log reaches back to ${tso}, not to ${this.#options.from} (enable_feature_binlog keeps it)`,
+        `the log reaches back to ${tso}, not to ${this.#options.from} (${cause})`,
       );
     }
   }

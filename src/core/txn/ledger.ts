@@ -233,8 +233,7 @@ export class Ledger {
 
   /** One sync serves all rows. */
   async #writeAll(operations: readonly Operation[]): Promise<void> {
-    const outcomes = await this.#table.batch(operations);
-    for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
+    await this.#table.batch(operations);
   }
 
   /** Returns the job that `ownerPut` stored, or null. */

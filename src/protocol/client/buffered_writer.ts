@@ -23,6 +23,7 @@ import type {
 } from '../../base/model/index.ts';
 import { copyArgument } from '../../base/model/argument_copy.ts';
 import type { ClientEnv } from './options.ts';
+import { ALL_OUTCOMES } from '../../base/model/conveniences.ts';
 
 /** The options of a {@link BufferedWriter}. */
 export interface BufferedWriterOptions {
@@ -114,7 +115,7 @@ export class BufferedWriter implements AsyncDisposable {
   async write(mutation: Mutation): Promise<void> {
     if (this.#isClosed) throw new StoreClosedException('the buffered writer is closed');
     this.#throwFailures();
-    // Under `strict`, the table would refuse the whole batch, with the writes of other callers.
+    // The table would refuse the whole batch, with the writes of other callers.
     const mistakes = mistakesOf(this.#table, Mistakes.IGNORED);
     checkSelectorsIn({ mistakes, operation: 'delete', table: this.#table.name }, mutation);
     const copy = copyArgument(mutation);
@@ -162,7 +163,7 @@ export class BufferedWriter implements AsyncDisposable {
     this.#buffer = [];
     this.#bytes = 0;
     // The batch has the writes of all producers, not of the transaction that happens to send it.
-    this.#sending = runInScope(NO_SCOPE, this.#timers, () => this.#table.batch(batch))
+    this.#sending = runInScope(NO_SCOPE, this.#timers, () => this.#table.batch(batch, ALL_OUTCOMES))
       .catch((error: Error) => batch.map((): OperationOutcome => ({ ok: false, error })))
       .then((outcomes) => {
         this.#sending = null;

@@ -2,7 +2,7 @@
 import type { Caller } from '../../core/engine/index.ts';
 import { nextTurn, within } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
-import { batchWith } from '../../base/model/conveniences.ts';
+import { ALL_OUTCOMES, batchWith } from '../../base/model/conveniences.ts';
 import type { BatchOptions, Operation, OperationOutcome } from '../../base/model/index.ts';
 import type { ParkedWrites } from '../rpc/parked_calls.ts';
 import { ACTIONS_PER_TURN } from '../rpc/turns.ts';
@@ -30,13 +30,14 @@ export function callTable(
   args: readonly unknown[],
 ): unknown {
   const table = context.caller.table(name);
-  const [items, options] = args;
+  // A client that names no options throws the first failure itself.
+  const [items, options = ALL_OUTCOMES] = args;
   const count = Array.isArray(items) ? items.length : 0;
   if (method === 'batch' && count > 0) {
     const run = (): Promise<OperationOutcome[]> => runBatch(context, table, items as Operation[]);
-    return options === undefined ? run() : batchWith(options as BatchOptions, run);
+    return batchWith(options as BatchOptions, run);
   }
-  return callMethod(table, TABLE, method, args);
+  return callMethod(table, TABLE, method, method === 'checkAndMutateAll' ? [items, options] : args);
 }
 
 async function runBatch(
@@ -53,7 +54,7 @@ async function runBatch(
       count = 0;
       batches.release(admitted);
     };
-    const outcomes = table.batch(part, undefined, ofAllParts, gets).finally(release);
+    const outcomes = table.batch(part, ALL_OUTCOMES, ofAllParts, gets).finally(release);
     // Otherwise every other batch would wait for this one, which waits for the reads ahead of it.
     memory?.onWait(release);
     return outcomes;

@@ -323,9 +323,7 @@ export class SystemTables {
   }
 
   async #apply(table: string, operations: readonly Operation[]): Promise<void> {
-    for (const outcome of await this.#store.table(table).batch(operations)) {
-      if (!outcome.ok) throw outcome.error;
-    }
+    await this.#store.table(table).batch(operations);
   }
 }
 

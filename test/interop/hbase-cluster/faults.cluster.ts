@@ -70,6 +70,7 @@ function workloads(table: () => PortableTable) {
       const rows = Array.from({ length: 8 }, newRow);
       const outcomes = await table().batch(
         rows.map((row) => ({ put: row, values: { 'f:v': row } })),
+        { throwOnError: false },
       );
       for (const [i, one] of outcomes.entries())
         note(rows[i]!, one.ok || (await isAcknowledged(Promise.reject(one.error))));

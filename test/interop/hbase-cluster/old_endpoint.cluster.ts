@@ -21,7 +21,7 @@ test('an HBase that ignores conditions is refused before any write', async () =>
   const work = async (tx) => {
     if (!(await tx.exists('a', { columns: ['f:q'] }))) tx.put('b', values);
   };
-  await expect(table.transact('a', work)).rejects.toMatchObject(refusal);
+  await expect(table.transact('', work)).rejects.toMatchObject(refusal);
   expect(await table.count()).toBe(0);
   await table.mutateRows(['a', 'b'].map((put) => ({ put, values })));
   expect(await table.count()).toBe(2);

@@ -33,7 +33,7 @@ test.each(['text', 'text desc'] as const)('a declared prefix of the type %s', as
     );
   const bolt = { prefix: ['bolt'] } as const;
   expect(await Promise.all(owners.map((to) => pay(bolt, to)))).toEqual(['done', REFUSED, REFUSED]);
-  expect(await pay(['bolt'], 'core')).toBe('CELLAR_OUTSIDE_PREFIX');
+  expect(await pay(['bolt'], 'core')).toBe(REFUSED);
   expect(await codeOf(accounts.transact(bolt, (tx) => tx.count()))).toBe(
     'UnsupportedOperationException',
   );

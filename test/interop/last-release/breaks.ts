@@ -12,6 +12,30 @@ export interface Break {
 
 export const BREAKS: readonly Break[] = [
   {
+    page: 'docs/api.md',
+    entry: '`batch` and `checkAndMutateAll` throw their first failure',
+    was: "{ get: 'bob' },\n])",
+    now: "{ get: 'bob' },\n], { throwOnError: false })",
+  },
+  {
+    page: 'docs/api.md',
+    entry: 'An unset selector or an empty list is refused',
+    was: "console.log(slip.mistake, await people.exists('alice')); // CELLAR_EMPTY_SELECTOR",
+    now: "console.log(slip.code, await people.exists('alice')); // IllegalArgumentException",
+  },
+  {
+    page: 'the docstrings',
+    entry: '`batch` and `checkAndMutateAll` throw their first failure',
+    was: "{ delete: 'bo' },\n])",
+    now: "{ delete: 'bo' },\n], { throwOnError: false })",
+  },
+  {
+    page: 'the docstrings',
+    entry: '`batch` and `checkAndMutateAll` throw their first failure',
+    was: '// there is no such record\n])',
+    now: '// there is no such record\n], { throwOnError: false })',
+  },
+  {
     page: 'docs/change-a-table.md',
     entry: "A declaration's `ttl` needs its unit and an `expiry`",
     was: '{ ...logs, ttl:',

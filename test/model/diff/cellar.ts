@@ -39,6 +39,7 @@ import type {
 } from './commands.ts';
 import { specOf } from './filters.ts';
 import { writeLoadFiles } from './load_files.ts';
+import { Mistakes, reportingTo } from '../../../src/base/model/index.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 const text = (data: Uint8Array): string => Buffer.from(data).toString('latin1');
@@ -125,7 +126,8 @@ export class CellarSide implements Side {
   }
 
   async run(name: string, lanes: readonly (readonly object[])[]): Promise<Answer[][]> {
-    const table = (await this.open()).table(name);
+    // The commands are those of HBase's client, whose results the Node API may refuse.
+    const table = reportingTo(Mistakes.IGNORED, (await this.open()).table(name));
     return Promise.all(
       lanes.map(async (lane) => {
         const answers: Answer[] = [];
@@ -177,11 +179,15 @@ async function run(table: Table, command: Command): Promise<Answer> {
       return checkedOf(await table.checkAndMutate(checkAndMutate, condition, action));
     }
     case 'checkAll': {
-      const outcomes = await table.checkAndMutateAll(command.checks.map(toCheck));
+      const outcomes = await table.checkAndMutateAll(command.checks.map(toCheck), {
+        throwOnError: false,
+      });
       return { outcomes: outcomes.map((one) => (one.ok ? checkedOf(one) : errorOf(one.error))) };
     }
     case 'batch': {
-      const outcomes = await table.batch(command.operations.map(toOperation));
+      const outcomes = await table.batch(command.operations.map(toOperation), {
+        throwOnError: false,
+      });
       return { outcomes: outcomes.map(outcomeOf) };
     }
     case 'mutateRows':

@@ -574,7 +574,7 @@ describe('several mutations', () => {
       { put: 'b6', values: { 'f:q': '6' } },
       { get: 'b6' },
     ];
-    const outcomes = await table.batch(operations as Operation[]);
+    const outcomes = await table.batch(operations as Operation[], { throwOnError: false });
     expect(outcomes.map(({ ok }) => ok)).toEqual(
       operations.map((_, i) => i === 0 || i === 11 || i === 12),
     );

@@ -233,9 +233,11 @@ test.each(['space', 'a close'])('work of every kind that waits ends with %s', as
   env.fs.failWhen = ({ kind, path }) => (kind === 'write' && isLog(path) ? 'full' : null);
   const outcomes = Object.entries({
     put: table.put('put', { 'f:q': '1' }),
-    batch: table.batch([{ put: 'batch', values: { 'f:q': '1' } }]).then(([one]) => {
-      if (!one!.ok) throw one!.error;
-    }),
+    batch: table
+      .batch([{ put: 'batch', values: { 'f:q': '1' } }], { throwOnError: false })
+      .then(([one]) => {
+        if (!one!.ok) throw one!.error;
+      }),
     transact: db.transact((tx) => tx.table('t').put('transact', { 'f:q': '1' })),
     staged: txn.commit(),
     schema: db.admin.createTable({ name: 'schema', families: ['f'] }),

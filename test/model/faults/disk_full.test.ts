@@ -221,9 +221,10 @@ test('a batch on a full disk says for each operation whether it was written', as
   leave(machine, 5000);
   const value = 'x'.repeat(30_000);
   const outcomes = await machine.do((store) =>
-    store
-      .table('t')
-      .batch(Array.from({ length: 20 }, (_, i) => ({ put: `b${i}`, values: { 'f:a': value } }))),
+    store.table('t').batch(
+      Array.from({ length: 20 }, (_, i) => ({ put: `b${i}`, values: { 'f:a': value } })),
+      { throwOnError: false },
+    ),
   );
   machine.env.fs.capacityBytes = Infinity;
   const written = outcomes.filter(({ ok }) => ok).length;

@@ -54,7 +54,7 @@ describe('a disabled table', () => {
       if (name === 'get of a moment') continue;
       expectFault(await faultOf(call), 'TableNotEnabledException', 'Table t is disabled');
     }
-    const [outcome] = await table.batch([{ put: 'a', values: PUT }]);
+    const [outcome] = await table.batch([{ put: 'a', values: PUT }], { throwOnError: false });
     expect(outcome).toMatchObject({ ok: false, error: { code: 'TableNotEnabledException' } });
     expectFault(
       await faultOf(() => store.admin.disableTable('t')),

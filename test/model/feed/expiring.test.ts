@@ -51,7 +51,8 @@ function nextWrite(random: SeededRandom, model: Model, row: string, text: string
 function call(table, operation) {
   const { values, options, ...rest } = operation;
   const [[method, row]] = Object.entries(rest);
-  if (method === 'increment') return table.batch([operation]).then(([outcome]) => outcome);
+  if (method === 'increment')
+    return table.batch([operation], { throwOnError: false }).then(([outcome]) => outcome);
   return table[method](row, values, options).then(
     (tso) => ({ ok: true, tso }),
     (error) => ({ ok: false, error }),
@@ -86,7 +87,10 @@ describe.each(['open', 'connect'])('on %s', (way) => {
       const from = await table.put('start', { user: 'start' });
       const outcomes = await (round % 2 === 0
         ? Promise.all(writes.map(({ operation }) => call(table, operation)))
-        : table.batch(writes.map(({ operation }) => operation)));
+        : table.batch(
+            writes.map(({ operation }) => operation),
+            { throwOnError: false },
+          ));
       expect(outcomes.map(({ ok }) => ok)).toEqual(writes.map((one) => one.record !== undefined));
 
       const done = writes.map((one, i) => ({ ...one, ...outcomes[i] })).filter(({ ok }) => ok);

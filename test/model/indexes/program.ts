@@ -304,7 +304,7 @@ export function send(table, operation) {
 
 /** Returns null or the code of an error for each operation. */
 export async function sendBatch(table, operations) {
-  const outcomes = await table.batch(operations.map(toBatched));
+  const outcomes = await table.batch(operations.map(toBatched), { throwOnError: false });
   return outcomes.map(({ ok, error }) => (ok ? null : (refusalIn(error) ?? assert.ifError(error))));
 }
 

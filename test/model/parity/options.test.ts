@@ -22,7 +22,7 @@ const PUTS = {
 /** Runs `work` on a store whose clock stands still unless it waits. */
 async function withStore(work) {
   const env = simEnv({ seed: 1 });
-  const db = await env.drive(openEmbedded(undefined, { env }));
+  const db = await env.drive(openEmbedded(undefined, { inMemory: true, env }));
   await env.drive(db.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 3 }] }));
   await env.drive(work(db, db.table('t')));
   await env.drive(db.close());

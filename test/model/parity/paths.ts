@@ -3,7 +3,7 @@
  * `{ processed, cells }`. To add anything that offers a `Table`, such as a remote connection or a
  * gateway client, spread `tablePaths(name, open)` into `PATHS`.
  */
-import { splitColumn, toValueBytes } from '../../../src/base/model/index.ts';
+import { Mistakes, reportingTo, splitColumn, toValueBytes } from '../../../src/base/model/index.ts';
 import { needsNewest } from '../../../src/base/mutation/index.ts';
 import { AHEAD, cellText, cellsOf, destroy, isDelta, kindOf } from './harness.ts';
 import { REST_PATH } from './rest_paths.ts';
@@ -24,14 +24,16 @@ export function tablePaths(prefix, open, supports = () => true) {
     name: `${prefix} ${name}`,
     supports: (step) => own(step) && supports(step),
     run: async (context, args) => {
-      const answer = call(await open(context, args.tableName), args);
+      // Every path must give HBase's results, also where a program's call is refused.
+      const table = reportingTo(Mistakes.IGNORED, await open(context, args.tableName));
+      const answer = call(table, args);
       destroy(args);
       const { processed, result } = await answer;
       return { processed, cells: cellsOf(result) };
     },
   });
   const batch = async (table, operations) => {
-    const outcomes = table.batch(operations);
+    const outcomes = table.batch(operations, { throwOnError: false });
     destroy(operations);
     const outcome = (await outcomes).at(-1);
     if (!outcome.ok) throw outcome.error;

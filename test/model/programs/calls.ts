@@ -1,7 +1,7 @@
 /** Makes the calls of a table. Each function applies its call to the model before it first waits. */
 import { Arguments } from './arguments.ts';
 import type { Context } from './context.ts';
-import { Draft, apply, show } from './model.ts';
+import { Draft, REFUSED, apply, losesWrite, show } from './model.ts';
 import { expectList, expectOneOf, failure, latin1, outcomeOf, showResult } from './outcomes.ts';
 import { bulkRows } from './program.ts';
 import type { CallStep, RowOperation } from './program.ts';
@@ -13,6 +13,7 @@ export function makeCall(context: Context, step: CallStep): Promise<void> {
   const args = new Arguments(step);
   if (step.kind === 'batch') return batch(context, args, step);
   if (step.kind === 'mutateRow') return mutateRow(context, args, step);
+  if (step.kind === 'widened') return widened(context, step);
   if (step.kind === 'getMany') return getMany(context, args, step);
   if (step.kind === 'get' && !step.flaw) return get(context, args, step, step.only);
   return write(context, args, step);
@@ -86,7 +87,18 @@ async function batch(context: Context, args: Arguments, step: Of<'batch'>) {
   const operations = [...bulkRows(step.bulk).map(put), ...step.operations];
   const predictions = operations.map((operation) => predict(context, operation));
   const elements = args.lend(operations.map((operation) => args.element(operation)));
-  const outcomes = await args.pass(() => context.table.batch(elements));
+  const call = args.pass(() =>
+    context.table.batch(elements, ...(step.resolves ? [{ throwOnError: false }] : [])),
+  );
+  const [outcomes, thrown] = await call.then(
+    (all) => [all, null],
+    (error) => {
+      if (error.outcomes === undefined) throw error;
+      return [error.outcomes, failure(error)];
+    },
+  );
+  const first = predictions.find(({ expected }) => 'error' in expected)?.expected ?? null;
+  expectOneOf('error of batch', thrown, [step.resolves ? null : first]);
   expectList(
     'batch',
     outcomes.map((one, i) =>
@@ -100,11 +112,8 @@ async function batch(context: Context, args: Arguments, step: Of<'batch'>) {
 async function mutateRow(context: Context, args: Arguments, { row, operations }: Of<'mutateRow'>) {
   if (operations.length === 0) return;
   const draft = new Draft(context.model);
-  // As in HBase, a delete also hides the later puts of the same call.
-  const deletes = operations.filter(({ kind }) => kind === 'delete');
-  const errors = [...operations, ...deletes]
-    .map((one) => draft.apply(one))
-    .filter((one) => 'error' in one);
+  const errors = operations.map((one) => draft.apply(one)).filter((one) => 'error' in one);
+  if (losesWrite(operations)) errors.push(REFUSED);
   const acknowledge = errors.length === 0 ? draft.commit() : null;
   const mutations = args.lend(operations.map((operation) => args.element(operation)));
   const wasInterrupted = context.watchConnection();
@@ -115,4 +124,16 @@ async function mutateRow(context: Context, args: Arguments, { row, operations }:
     acknowledge ? [{ value: null }] : errors,
   );
   acknowledge?.();
+}
+
+/** An unset selector or an empty list never widens a call, so the model stays as it is. */
+async function widened({ table }: Context, { row, by }: Of<'widened'>) {
+  const calls = {
+    read: () => table.get(row, { columns: [] }),
+    prefix: () => table.count({ prefix: undefined }),
+    columns: () => table.delete(row, { columns: [] }),
+    ts: () => table.delete(row, { ts: undefined }),
+    conditions: () => table.mutateRows([{ delete: row }], { conditions: undefined }),
+  };
+  expectOneOf(`unset ${by}`, await outcomeOf<unknown>(calls[by](), () => null), [REFUSED]);
 }

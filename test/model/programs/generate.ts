@@ -152,16 +152,22 @@ class Generator extends Choices {
 
   #compound(): Call {
     const bulk = this.some(2, { bulk: this.#bulk });
+    if (this.#has.flaws && this.oneIn(6)) {
+      const by = this.pick('read', 'prefix', 'columns', 'ts', 'conditions');
+      return { kind: 'widened', row: this.#row(), by };
+    }
     if (this.oneIn(3)) return { kind: 'getMany', ...bulk, rows: this.list(4, () => this.#row()) };
     if (this.oneIn(3)) {
       const row = this.#row();
-      const operations = this.list(3, () => this.#operation(['put', 'put', 'delete'], row));
+      const third = this.pick('delete', 'delete', 'increment', 'append');
+      const operations = this.list(3, () => this.#operation(['put', 'put', third], row));
       return { kind: 'mutateRow', row, operations };
     }
     const kinds: RowOperation['kind'][] = ['put', 'put', 'delete'];
     if (this.oneIn(2)) kinds.push('get', 'replace', 'increment', 'append', 'putIfAbsent');
     const operations = this.list(5, () => this.#operation(kinds));
-    return { kind: 'batch', ...bulk, value: `v${this.#values++}`, operations };
+    const resolves = this.some(2, { resolves: true });
+    return { kind: 'batch', ...bulk, value: `v${this.#values++}`, operations, ...resolves };
   }
 
   #range(): Range {
@@ -196,7 +202,8 @@ class Generator extends Choices {
       // A compaction would remove the marker of TOMB.
       if (this.#has.maintenance && !this.#has.hidden) work.splice(this.int(work.length), 0, split);
       work.splice(this.int(work.length), 0, { kind: 'scan', ...this.#range() });
-      return { kind: 'transact', prefix: this.#row(), ...this.#style(), work };
+      const target = { prefix: this.#row(), ...this.some(2, { bare: true }) };
+      return { kind: 'transact', ...target, ...this.#style(), work };
     }
     const label = this.#has.labels && { label: this.pick(-1, 9, this.#near([128, 300, 65_536])) };
     const isolation = this.some(4, { snapshot: true });

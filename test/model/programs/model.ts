@@ -57,6 +57,19 @@ export function apply(cells: Cells, operation: RowOperation): [Outcome, Cells] {
   }
 }
 
+export const REFUSED: Outcome = { error: 'IllegalArgumentException' };
+
+/** Whether the writes of one `mutateRow` would lose each other, so that it must refuse them. */
+export const losesWrite = (operations: readonly RowOperation[]) =>
+  operations.some((later, at) =>
+    operations.slice(0, at).some((earlier) => {
+      if (!('column' in later)) return false;
+      if (earlier.kind === 'delete') return isIn(later.column, earlier.only);
+      const arePuts = earlier.kind === 'put' && later.kind === 'put';
+      return !arePuts && 'column' in earlier && earlier.column === later.column;
+    }),
+  );
+
 /** The rows of the table. Writes take effect in the order of their calls. */
 export class Model {
   /** Each row's states, oldest first, and the index of the newest that was acknowledged. */

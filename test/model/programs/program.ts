@@ -40,7 +40,10 @@ export type RowOperation = { row: string; flaw?: Flaw } & (
 /** `bulk` adds the first so many of `bulkRow` before the rest. */
 export type Call =
   | RowOperation
-  | { kind: 'batch'; bulk?: number; value: string; operations: RowOperation[] }
+  /** With `resolves`, a failed operation does not throw. */
+  | { kind: 'batch'; bulk?: number; value: string; operations: RowOperation[]; resolves?: true }
+  /** A call whose selector `by` is unset or empty. */
+  | { kind: 'widened'; row: string; by: 'read' | 'prefix' | 'columns' | 'ts' | 'conditions' }
   | { kind: 'mutateRow'; row: string; operations: RowOperation[] }
   | { kind: 'getMany'; bulk?: number; rows: string[] };
 
@@ -95,6 +98,8 @@ export interface TransactStep extends Style {
   label?: number;
   /** It is a prefix transaction of this row. */
   prefix?: string;
+  /** Its target is that row, and not the table's first region. */
+  bare?: true;
 }
 
 /** Concurrent transactions on two connections that read lists and append to them. */

@@ -47,12 +47,14 @@ export async function runTransaction(context: Context, step: TransactStep) {
   const { prefix } = step;
   const work = (table: TransactTable) => {
     attempts.push(new Attempt(context, table, effects));
-    return attempts.at(-1)!.run(step.work, prefix);
+    return attempts.at(-1)!.run(step);
   };
+  // Without a split policy, a bare target reaches the rows that begin with it, and '' its region.
+  const target = step.bare ? prefix : '';
   const call = args.pass(() =>
     prefix === undefined
       ? context.db.transact((tx) => work(tx.table(context.name)), options)
-      : context.table.transact(prefix, work, options),
+      : context.table.transact(target!, work, options),
   );
   const outcome = await outcomeOf(call, (result) => result.value);
   const last = attempts.at(-1);
@@ -101,8 +103,8 @@ class Attempt {
     this.#draft = new Draft(context.model);
   }
 
-  async run(work: WorkStep[], prefix: string | undefined) {
-    if (prefix !== undefined) await this.#findRegion(prefix);
+  async run({ work, prefix, bare }: TransactStep) {
+    if (prefix !== undefined) await this.#findRegion(bare ? prefix : '');
     for (const step of work) {
       // An await of nothing would still let pending operations advance.
       const waiting = !('row' in step)
@@ -117,10 +119,11 @@ class Attempt {
 
   async #findRegion(prefix: string) {
     // A client's transaction begins with its first read.
-    await this.#table.get(prefix);
+    await this.#table.get(prefix || ' ');
     const starts = await this.#context.regionStarts();
-    const at = starts.findLastIndex((start) => start <= prefix);
-    this.#region = { start: starts[at]!, stop: starts[at + 1] };
+    // No row of a program begins with another.
+    this.#region =
+      prefix === '' ? { start: '', stop: starts[1] } : { start: prefix, stop: `${prefix}\0` };
   }
 
   #holds(row: string) {
@@ -130,7 +133,7 @@ class Attempt {
 
   async #stray(row: string) {
     const found = await outcomeOf(this.#table.get(row), showResult);
-    this.#checks.push(() => expectOneOf('tx.get in another region', found, [WRONG_REGION]));
+    this.#checks.push(() => expectOneOf('tx.get beyond the target', found, [WRONG_REGION]));
   }
 
   /** A scan returns all rows between the bounds that it names, or is refused for one in another region. */

@@ -195,7 +195,7 @@ export class WritingLife extends ShelvingLife {
     });
     let outcomes: OperationOutcome[];
     try {
-      outcomes = await this.connection.table(table).batch(operations);
+      outcomes = await this.connection.table(table).batch(operations, { throwOnError: false });
     } catch (error) {
       if (this.isOver) return;
       for (const record of records)

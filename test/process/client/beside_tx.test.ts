@@ -95,7 +95,12 @@ describe.each(BACKENDS)('$name', (backend) => {
   const declared = async (more: object = {}, on: Any = db): Promise<Any> => {
     const name = `${prefix}_${count++}`;
     const table: Any = await declareTable(on, { name, key, fields: FIELDS, ...more });
-    await table.batch([A, B].map((put) => ({ put, values: ONE })));
+    // Only Apache HBase accepts the entries that a client writes itself.
+    const throwOnError = on === db;
+    await table.batch(
+      [A, B].map((put) => ({ put, values: ONE })),
+      { throwOnError },
+    );
     return table;
   };
   /** Returns the codes of the warnings. It alternates between `db.transact` and `table.transact`. */

@@ -199,14 +199,17 @@ describe.each(BACKENDS)('$name', (backend) => {
     );
     expect([done.processed, done.result?.int64('g:n')]).toEqual([true, 9n]);
     const put = { put: 'c', values: { 'f:t': '1' } };
-    const outcomes = await table.checkAndMutateAll([
-      {
-        checkAndMutate: 'c',
-        condition: { filter: "ValueFilter(=, 'binary:ab')" },
-        action: [put, add],
-      },
-      { checkAndMutate: 'c', condition: { column: 'f:t', value: null }, action: put },
-    ]);
+    const outcomes = await table.checkAndMutateAll(
+      [
+        {
+          checkAndMutate: 'c',
+          condition: { filter: "ValueFilter(=, 'binary:ab')" },
+          action: [put, add],
+        },
+        { checkAndMutate: 'c', condition: { column: 'f:t', value: null }, action: put },
+      ],
+      { throwOnError: false },
+    );
     expect(outcomes.map((one) => one.ok && [one.processed, one.result?.int64('g:n')])).toEqual([
       [true, 19n],
       [false, undefined],
@@ -215,15 +218,18 @@ describe.each(BACKENDS)('$name', (backend) => {
   });
 
   test('a batch keeps the order of each row and fails one operation at a time', async () => {
-    const outcomes = await table.batch([
-      { put: 'r15', values: { 'f:s': 'a' } },
-      { put: 'r15', values: { 'f:s': 'b' } },
-      { put: 'r25', values: { 'nope:s': 'a' } },
-      { append: 'r15', values: { 'f:s': 'c' } },
-      { put: '', values: { 'f:s': 'a' } },
-      { get: 'r15' },
-      { delete: 'r15', spec: { versions: ['f:s'] } },
-    ]);
+    const outcomes = await table.batch(
+      [
+        { put: 'r15', values: { 'f:s': 'a' } },
+        { put: 'r15', values: { 'f:s': 'b' } },
+        { put: 'r25', values: { 'nope:s': 'a' } },
+        { append: 'r15', values: { 'f:s': 'c' } },
+        { put: '', values: { 'f:s': 'a' } },
+        { get: 'r15' },
+        { delete: 'r15', spec: { versions: ['f:s'] } },
+      ],
+      { throwOnError: false },
+    );
     expect(
       outcomes.map((one) => (one.ok ? (one.result?.text('f:s') ?? null) : one.error.code)),
     ).toEqual([

@@ -149,7 +149,9 @@ describe.each(backends)('$name', TIMEOUT, ({ open, isNative }) => {
       const table = await declareTable(db, { name, fields, indexes, versions });
       const asInShell = maintaining(db, name, await db.admin.describeTable(name));
       for (const n of [1, 2]) await table.put('a', { owner: 'ada', n });
-      const [{ ok }] = await asInShell.batch([{ delete: 'a', spec: { versions: ['d:n'] } }]);
+      const [{ ok }] = await asInShell.batch([{ delete: 'a', spec: { versions: ['d:n'] } }], {
+        throwOnError: false,
+      });
       expect([ok, (await table.get('a')).n]).toEqual(versions > 1 ? [false, 2] : [true, undefined]);
       await expectAgreement(table);
     }

@@ -51,9 +51,6 @@ describe.each(BACKENDS)('$name', (backend) => {
     expect(tso).toEqual(backend.isNative ? null : expect.any(BigInt));
     const [one, two, ...gone] = await table.getMany(['b1', 'b2', 'b3', 'b4']);
     expect([one.int64('f:n'), two.text('f:s'), gone]).toEqual([5n, 'xy', [null, null]]);
-    expect(await table.mutateRows([add('b1', 1)], { conditions: [] })).toMatchObject({
-      processed: true,
-    });
   });
 
   test('all conditions must hold, also those on rows that are not written', async () => {

@@ -72,12 +72,12 @@ describe.for(BACKENDS)('$name', { ...TIMEOUT, concurrent: true }, (backend) => {
       counted: async (row) => expect(await table.increment(row, { hits: 2 })).toEqual({ hits: 3n }),
       transacted: (row) =>
         table.transact(row, async (tx) => {
-          await tx.update('absent', { role: 'x' }).catch(() => {});
+          await tx.update(`${row} absent`, { role: 'x' }).catch(() => {});
           await tx.update(row, { role: 'user' });
           await tx.increment(row, { hits: 1 });
           await sleep(300);
         }),
-      cleared: async (row) => [await table.replace(row, {}), await table.replace(row, {})],
+      cleared: async (row) => [await table.delete(row), await table.delete(row)],
       put: (row) => table.put(row, { user: 'ada' }, LONG),
       touched: (row) => table.update(row, {}, LONG),
     };
@@ -104,7 +104,7 @@ describe.for(BACKENDS)('$name', { ...TIMEOUT, concurrent: true }, (backend) => {
     await using store = await start();
     const table = await store.declare(LONG);
     await table.put('b', WHOLE);
-    await table.transact('a', async (tx) => {
+    await table.transact('', async (tx) => {
       tx.put('a', WHOLE);
       tx.put('a', { user: 'bo' });
       tx.delete('b');

@@ -1,6 +1,6 @@
 /** Typed tables, `replace` and `deleteRange` behave alike on every backend. */
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   codecs,
   connect,
@@ -102,17 +102,6 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
       await table.delete(row, { ts });
     },
   );
-
-  test('a delete and a put in one mutateRow leave no row, and warn once', async () => {
-    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    for (const row of [newRow(), newRow()]) {
-      await table.mutateRow(row, [{ delete: row }, { put: row, values: A }]);
-      expect(await read(row)).toEqual({});
-    }
-    expect(warn.mock.calls).toEqual([
-      [expect.stringContaining('replace('), { type: 'CellarWarning', code: 'CELLAR_HIDDEN_PUT' }],
-    ]);
-  });
 
   describe.each(Object.entries(REPLACES))('replace: %s', (_, replace) => {
     test('leaves exactly its values, and a later write wins', async () => {
@@ -344,14 +333,17 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
     await typed.replace('p1', { 'f:name': 'Bo', 'f:n': undefined });
     expect(await read('p1')).toEqual({ ...A, 'f:name': 'Bo' });
     await table.put('p3', { 'f:n': 'no long' });
-    const outcomes = await typed.batch([
-      { put: 'p1', values: { 'f:n': 'x' } },
-      { replace: 'p1', values: {} },
-      { increment: 'p1', amounts: { 'f:n': 3n } },
-      { get: 'p1' },
-      { get: 'p3' },
-      { delete: 'p2' },
-    ]);
+    const outcomes = await typed.batch(
+      [
+        { put: 'p1', values: { 'f:n': 'x' } },
+        { replace: 'p1', values: {} },
+        { increment: 'p1', amounts: { 'f:n': 3n } },
+        { get: 'p1' },
+        { get: 'p3' },
+        { delete: 'p2' },
+      ],
+      { throwOnError: false },
+    );
     expect(outcomes.map((one) => (one.ok ? one.values : one.error.name))).toEqual([
       ILLEGAL,
       null,

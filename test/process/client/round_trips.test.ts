@@ -191,12 +191,12 @@ describe('work that starts before its begin is answered', () => {
     const { db, store } = await warmed();
     await store.admin.createTable({ name: 'u', families: ['f'] });
     await store.admin.split('t', 'c');
-    expect((await db.table('t').transact('a', async (tx) => tx.put('b', VALUES))).attempts).toBe(1);
+    expect((await db.table('t').transact('', async (tx) => tx.put('b', VALUES))).attempts).toBe(1);
   });
 
   test('can catch the refusal of a row or a scan of another region', async () => {
     const { db, store } = await warmed();
-    const { value } = await db.table('t').transact('a', async (tx) => {
+    const { value } = await db.table('t').transact('', async (tx) => {
       tx.put('a', VALUES);
       try {
         return tx.put('z', VALUES);
@@ -265,7 +265,7 @@ describe('work that starts before its begin is answered', () => {
       for (const row of 'ab') await tx.get(row).catch(({ code }) => codes.push(code));
     };
     const code = 'TableNotEnabledException';
-    await expect(db.table('t').transact('a', work)).rejects.toMatchObject({ code });
+    await expect(db.table('t').transact('', work)).rejects.toMatchObject({ code });
     expect(codes).toEqual([code, code]);
   });
 

@@ -468,38 +468,16 @@ describe.each(KINDS)('%s', (kind) => {
     expect(await backups.create(folder(), options)).toHaveProperty('id');
   });
 
-  test('an unset selector throws under strict, and otherwise warns and does what it did', async () => {
+  test('an unset selector is refused, and changes nothing', async () => {
+    await lenient.fill();
     for (const [name, call] of entriesFor(kind, WIDENED)) {
-      await lenient.fill();
-      const [before, kept] = [await stateOf(lenient), await stateOf(strict)];
-      expect((await failureOf(() => call(strict)))?.mistake, name).toBe('CELLAR_EMPTY_SELECTOR');
-      expect(await stateOf(strict), name).toEqual(kept);
-      await call(lenient);
-      if (!name.startsWith('backups')) expect(await stateOf(lenient), name).not.toEqual(before);
+      const before = await stateOf(lenient);
+      expect((await failureOf(() => call(lenient)))?.message, name).toMatch(
+        /option \w+ of .* would/,
+      );
+      expect(await stateOf(lenient), name).toEqual(before);
     }
-    const subjects = warnings.map(({ text }) =>
-      /option (\w+) of \S+(?: on table (\w+))?/.exec(text)!.slice(1).join(),
-    );
-    expect(subjects).toEqual([...new Set(subjects)]);
-    expect(subjects).toEqual(
-      expect.arrayContaining(['columns,t', 'ts,t', 'ts,typed', 'ts,expiring']),
-    );
-    expect(new Set(codes())).toEqual(new Set(['CELLAR_EMPTY_SELECTOR']));
-  });
-
-  test('a delete that hides a later put is reported to the caller', async () => {
-    const list = [...GONE, { put: 'r', values: { 'f:a': 'x' } }];
-    for (const call of [
-      (table: Any) => table.mutateRow('r', list),
-      (table: Any) => table.mutateRows(list),
-      (table: Any) => table.checkAndMutate('r', IS_SET, list),
-      (table: Any) => table.batch([{ mutateRow: 'r', mutations: list }], { throwOnError: true }),
-    ]) {
-      expect((await failureOf(() => call(strict.table)))?.mistake).toBe('CELLAR_HIDDEN_PUT');
-      await call(lenient.table);
-    }
-    expect((await strict.table.get('r')).toObject()).toEqual(ROW);
-    expect(codes()).toEqual(['CELLAR_HIDDEN_PUT']);
+    expect(codes()).toEqual([]);
   });
 
   test('a delete refuses a Set of columns, and null without a warning', async () => {
@@ -516,7 +494,7 @@ describe.each(KINDS)('%s', (kind) => {
     await Promise.all(['t', 'typed'].map(admin.flush.bind(admin)));
     await Promise.all([GONE].map(table.mutateRows.bind(table)));
     await table.delete('r', { columns: [], families: ['f'], durability: undefined });
-    await table.get('r', { columns: [] });
+    await table.get('r', { columns: [], families: ['f'] });
     for (const one of [typed, expiring]) {
       await one.update('r', { a: 'x' }, { remove: ['b'] });
       await one.delete('r', { columns: ['a'] });
@@ -555,18 +533,14 @@ describe.each(KINDS)('%s', (kind) => {
       expect((await failureOf(call))?.message, String(call)).toMatch(/must be|takes an array/);
     const before = await stateOf(strict);
     const unset = { tables: undefined, overwrite: true };
-    for (const [call, mistake] of [
-      [() => strict.backups.restore(strict.backup, unset), 'CELLAR_EMPTY_SELECTOR'],
-      [
-        () => strict.backups.restore(strict.backup, { overwrite: true, rename: undefined }),
-        'CELLAR_EMPTY_SELECTOR',
-      ],
-      [
-        () => strict.backups.import(strict.exported, { tables: undefined }),
-        'CELLAR_EMPTY_SELECTOR',
-      ],
-    ] as const)
-      expect((await failureOf(call))?.mistake).toBe(mistake);
+    for (const call of [
+      () => strict.backups.restore(strict.backup, unset),
+      () => strict.backups.restore(strict.backup, { overwrite: true, rename: undefined }),
+      () => strict.backups.import(strict.exported, { tables: undefined }),
+      () => strict.backups.export(null, folder(), { prefix: undefined }),
+      () => strict.backups.export(null, folder(), { columns: [] }),
+    ])
+      expect((await failureOf(call))?.message, String(call)).toContain('which would');
     expect(await stateOf(strict)).toEqual(before);
   });
 });
@@ -630,7 +604,7 @@ describe('without a connection', () => {
     expect(existsSync(dir)).toBe(false);
   });
 
-  test('restoreBackup catches a slip also with an Env, and warns of unset tables', async () => {
+  test('restoreBackup catches a slip also with an Env, and refuses unset tables', async () => {
     const [data, backups] = [folder(), folder()];
     const db = await open(data);
     for (const name of ['t', 'u']) await db.admin.createTable({ name, families: ['f'] });
@@ -641,8 +615,7 @@ describe('without a connection', () => {
     await expect(cellar.mergeBackups(env, backups, [], { dryRun: true } as object)).rejects.toThrow(
       "option 'dryRun'",
     );
-    await cellar.restoreBackup(backups, data, { overwrite: true, tables: undefined } as object);
-    expect(codes()).toEqual(['CELLAR_EMPTY_SELECTOR']);
+    await expect(restore({ tables: undefined })).rejects.toThrow('would overwrite all tables');
   });
 
   test.each([
@@ -689,9 +662,7 @@ describe("a server's connection", () => {
     await connection.admin.createTable({ name: 't', families: ['f'] });
     await connection.table('t').put('r', ROW);
     await using server: Any = await startServer({ connection, port: 0, rest: { port: 0 } });
-    await expect(server.reset(undefined)).rejects.toMatchObject({
-      mistake: 'CELLAR_EMPTY_SELECTOR',
-    });
+    await expect(server.reset(undefined)).rejects.toThrow('would delete all tables');
     await expect(server.reset(undefined, { dryRun: true })).rejects.toThrow(
       "Unknown option 'dryRun'",
     );

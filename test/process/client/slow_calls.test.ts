@@ -134,7 +134,7 @@ test.each([
   [undefined, []],
 ])('an embedded store with slowRequestMs %s', async (slowRequestMs, expected) => {
   const logger = newLogger();
-  await using db = await open(undefined, { logger, slowRequestMs });
+  await using db = await open(undefined, { inMemory: true, logger, slowRequestMs });
   const table = await declareTable(db, declaration);
   logger.warn.mockClear();
   await table.put('a', { n: 1 });
@@ -146,5 +146,7 @@ test.each([
   expect(logger.warn.mock.calls.map(([call]) => `${call.table} ${call.operation}`)).toEqual(
     expected,
   );
-  await expect(open(undefined, { slowRequestMs: -1 })).rejects.toThrow('slowRequestMs must be');
+  await expect(open(undefined, { inMemory: true, slowRequestMs: -1 })).rejects.toThrow(
+    'slowRequestMs must be',
+  );
 });

@@ -82,7 +82,7 @@ describe.each([
     const { machine, table, watchSyncs, reopen } = await start(way, kind);
     let crashed = Promise.resolve();
     watchSyncs((count) => (count === 2 ? ((crashed = machine.crash()), 'io') : null));
-    const outcomes = await table.batch(signUps(200));
+    const outcomes = await table.batch(signUps(200), { throwOnError: false });
     await crashed;
     const after = await reopen();
     const found = await after.getMany(times(200, (i) => `r${i}`));
@@ -123,9 +123,10 @@ describe.each([
         const all = times(70, () => operationOn(isBatch ? `r${random.int(5)}` : 'r0'));
         const operations = all.filter((one) => isBatch || !('get' in one));
         const expected = [];
-        for (const one of operations) expected.push(shown((await twin.batch([one]))[0]));
+        for (const one of operations)
+          expected.push(shown((await twin.batch([one], { throwOnError: false }))[0]));
         const actual = isBatch
-          ? (await table.batch(operations)).map(shown)
+          ? (await table.batch(operations, { throwOnError: false })).map(shown)
           : await Promise.all(operations.map(call));
         expect(actual).toEqual(expected);
         expect(await table.scan().toArray()).toEqual(await twin.scan().toArray());

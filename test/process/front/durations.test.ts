@@ -41,7 +41,10 @@ test("the feed's retention takes a unit", async () => {
 });
 
 test('the retention of labels takes a unit', async () => {
-  await using db = await open(undefined, { transactions: { label_keep_max_second: '3d' } });
+  await using db = await open(undefined, {
+    inMemory: true,
+    transactions: { label_keep_max_second: '3d' },
+  });
   expect(db.transactions.knobs.label_keep_max_second).toBe(259_200);
   await db.setKnob('label_keep_max_second', '2h');
   expect(db.transactions.knobs.label_keep_max_second).toBe(7200);

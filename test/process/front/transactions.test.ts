@@ -35,7 +35,7 @@ describe.each([...WAYS, 'native'] as const)('%s', (way) => {
           await treat(() => fail(tx));
           tx.put(`${prefix}credit`, ONE);
         };
-        const seen = [await outcomeOf(table.transact('a', work)), await table.count({ prefix })];
+        const seen = [await outcomeOf(table.transact('', work)), await table.count({ prefix })];
         expect(seen, prefix).toEqual(commits ? ['done', 2] : [code, 0]);
       }
     }
@@ -44,7 +44,7 @@ describe.each([...WAYS, 'native'] as const)('%s', (way) => {
   test('an error in a callback of an operation aborts the whole', async () => {
     const table = (await reach(way)).table('t');
     const work = async (tx) => void tx.increment('debit', ONE).then(() => tx.put('', ONE));
-    expect(await outcomeOf(table.transact('a', work))).toBe('IllegalArgumentException');
+    expect(await outcomeOf(table.transact('', work))).toBe('IllegalArgumentException');
     expect(await table.count()).toBe(0);
   });
 
@@ -52,7 +52,7 @@ describe.each([...WAYS, 'native'] as const)('%s', (way) => {
     const db = await reach(way);
     const seen = [];
     const read = (tx) => tx.get('a', { columns: ['f:n'] }).then((row) => row?.int64('f:n'));
-    await db.table('t').transact('a', async (tx) => {
+    await db.table('t').transact('', async (tx) => {
       seen.push(read(tx), tx.increment('a', ONE), read(tx));
       tx.put('a', { 'f:n': 100n });
       seen.push(tx.increment('a', ONE));
@@ -61,7 +61,7 @@ describe.each([...WAYS, 'native'] as const)('%s', (way) => {
       })();
     });
     expect(await Promise.all(seen)).toEqual([undefined, ONE, 1n, { 'f:n': 101n }]);
-    const last = db.table('t').transact('a', async (tx) => {
+    const last = db.table('t').transact('', async (tx) => {
       await new Promise(setImmediate);
       return [await read(tx), await tx.increment('b', ONE)];
     });

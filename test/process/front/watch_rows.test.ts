@@ -17,7 +17,7 @@ async function take(watch, count: number) {
 }
 
 async function inMemory(options?) {
-  const db = await open(undefined, options);
+  const db = await open(undefined, { ...options, inMemory: true });
   await db.admin.createTable({ name: 't', families: ['f'] });
   return db;
 }
@@ -121,7 +121,7 @@ test('a commit with more keys than a watch keeps arrives without a reset', async
 test.each([undefined, '/data'])(
   'the rows of a transaction in files arrive: folder %s',
   async (dir) => {
-    await using db = await open(dir, { env: memoryEnv() });
+    await using db = await open(dir, { env: memoryEnv(), inMemory: dir === undefined });
     await db.admin.createTable({ name: 't', families: ['f'] });
     await db.setKnob('txn_spill_bytes', 1 << 20);
     const watch = await watchOf(db);

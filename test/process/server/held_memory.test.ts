@@ -60,7 +60,7 @@ describe('read-ahead', () => {
     await at.table.count();
     await at.table.scan({ limit: 2000 }).toArray();
     await at.table.scan({ reversed: true }).toArray();
-    await at.table.transact('b', (tx) => tx.scan());
+    await at.table.transact('', (tx) => tx.scan());
     const overtaken = at.table.scan({ maxResultSizeBytes: MIB / 2 });
     await overtaken.nextBatch(500);
     await at.connection.admin.compact('t', { major: true });

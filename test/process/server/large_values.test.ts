@@ -18,7 +18,7 @@ const PICTURE = randomBytes(MIB);
 /** Returns a server whose table `t` has `value` in the row of each key. */
 async function served(ceiling = 4 * MIB, value = PICTURE, keys = KEYS) {
   const memory = new RequestMemory(ceiling);
-  const store = await open(undefined, { oracle: { enable_feature_binlog: true } });
+  const store = await open(undefined, { inMemory: true, oracle: { enable_feature_binlog: true } });
   const server = await startServerWithin(memory, { connection: store, port: 0, rest: { port: 0 } });
   const { addresses } = server;
   const db = await connect(`hbase+rpc://${addresses.rpc}`);

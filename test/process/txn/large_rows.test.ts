@@ -4,7 +4,7 @@ import { ApiClient, ExactlyOnceWriter, RemoteTransactions } from '../../../src/i
 import { open, startServer } from '../../../src/index.ts';
 
 async function withWriter(way, knobs, work) {
-  await using connection = await open(undefined, { transactions: knobs });
+  await using connection = await open(undefined, { inMemory: true, transactions: knobs });
   await using server = await startServer({ port: 0, connection });
   await connection.admin.createTable({ name: 't', families: ['f'] });
   const transactions =

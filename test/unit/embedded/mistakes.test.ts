@@ -10,40 +10,20 @@ import type * as cellar from '../../../src/index.ts';
 import { TestMachine, storeFixture } from '../../../src/testing/index.ts';
 import { ROOT, textOf } from '../../support/pages.ts';
 
-const EMPTY = { mistake: 'CELLAR_EMPTY_SELECTOR' };
+/** Runs a transaction on a prefix that no split policy protects. */
+const onSplittable = (db: cellar.Connection, table: string) =>
+  db.table(table).transact({ prefix: 'r' }, (tx) => tx.exists('r'));
+const SPLITTABLE = { mistake: 'CELLAR_SPLITTABLE_PREFIX' };
 
 describe('undefined as the folder', () => {
-  test.each<[Parameters<typeof open>, number]>([
-    [[], 0],
-    [[undefined], 1],
-    [[undefined, {}], 1],
-    [[undefined, { strict: false }], 1],
-    [[undefined, { durability: 'FSYNC_WAL', memstoreBytes: 2 ** 24 }], 1],
-    [[undefined, { memstoreBytes: 2 ** 24 }], 0],
-    [[undefined, { inMemory: true, strict: true, durability: 'FSYNC_WAL' }], 0],
-  ])('open(...%j) warns %i times', async (args, count) => {
-    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    await (await open(...args)).close();
-    const options = { type: 'CellarWarning', code: 'CELLAR_UNSET_FOLDER' };
-    expect(warn.mock.calls).toEqual(
-      Array(count).fill([expect.stringContaining('inMemory'), options]),
-    );
-  });
-
-  test('throws under strict, whatever the other options are', async () => {
-    await expect(open(undefined, { strict: true, memstoreBytes: 2 ** 24 })).rejects.toMatchObject({
-      mistake: 'CELLAR_UNSET_FOLDER',
-    });
-  });
-
-  test('is reported beside mustExist', async () => {
-    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    await open(undefined, { mustExist: true }).then(
-      (db) => db.close(),
-      () => null,
-    );
-    expect(warn).toHaveBeenCalledOnce();
-  });
+  test.each<Parameters<typeof open>>([
+    [undefined],
+    [undefined, {}],
+    [undefined, { memstoreBytes: 2 ** 24 }],
+    [undefined, { mustExist: true }],
+  ])('open(%j, %j) is refused', (...args) =>
+    expect(open(...args)).rejects.toThrow('inMemory: true'),
+  );
 
   test('inMemory must agree with the folder', async () => {
     await expect(new TestMachine().open('/data', { inMemory: true })).rejects.toThrow(
@@ -64,17 +44,15 @@ test('strict is true or false', async () => {
     await expect(opening).rejects.toThrow('strict must be true or false');
 });
 
-test('the logger gets one warning for each code, table and option', async () => {
+test('the logger gets one warning for each code and table', async () => {
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
-  await using db = await open(undefined, { logger });
+  await using db = await open(undefined, { inMemory: true, logger });
   for (const name of ['a', 'b']) await db.admin.createTable({ name, families: ['f'] });
-  for (const name of ['a', 'b', 'a']) await db.table(name).delete('r', { columns: [] });
-  await db.table('a').delete('r', { families: [] });
-  const code = EMPTY.mistake;
+  for (const name of ['a', 'b', 'a']) await onSplittable(db, name);
+  const code = SPLITTABLE.mistake;
   expect(logger.warn.mock.calls.map(([fields]) => fields)).toEqual([
-    { code, table: 'a', option: 'columns' },
-    { code, table: 'b', option: 'columns' },
-    { code, table: 'a', option: 'families' },
+    { code, table: 'a' },
+    { code, table: 'b' },
   ]);
 });
 
@@ -86,7 +64,7 @@ describe('a strict fixture', () => {
 
   test.each([1, 2])('is strict in test %i', async () => {
     for (const db of [store.db, served.server.connection])
-      await expect(db.table('t').delete('r', { columns: [] })).rejects.toMatchObject(EMPTY);
+      await expect(onSplittable(db, 't')).rejects.toMatchObject(SPLITTABLE);
     await expect(store.db.transactions.list({ sate: 'OPEN' } as object)).rejects.toThrow("'state'");
     // After a change of the schema, the reset replaces the engine.
     await store.db.admin.addFamily('t', 'g');

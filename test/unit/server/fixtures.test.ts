@@ -9,7 +9,6 @@ import { Fixtures } from '../../../src/embedded/fixtures.ts';
 import { MovableStore } from '../../../src/server/start/movable_store.ts';
 import { CliHarness } from '../../support/cli.ts';
 import { FrameClient } from './rpc/frame_client.ts';
-import { expectMistakes } from '../../support/mistakes.ts';
 
 let server: RunningServer;
 beforeEach(async () => {
@@ -127,7 +126,6 @@ test('a name is any text, and the next server of the store may use it again', as
 });
 
 test('transactions that a test left undecided are rolled back', async () => {
-  expectMistakes('CELLAR_EMPTY_SELECTOR');
   const connection = server.connection as StoreConnection;
   await connection.admin.createNamespace('ns');
   await fill('ns:t', 1);
@@ -138,7 +136,7 @@ test('transactions that a test left undecided are rolled back', async () => {
     await prepared.begin();
     await prepared.load([{ table: 'ns:t', put: 'more', values: { 'f:q': 'v' } }]);
     await prepared.prepare();
-    await server.reset(fixture);
+    await (fixture === undefined ? server.reset() : server.reset(fixture));
     expect(await holdings()).toEqual(fixture === undefined ? {} : { 'ns:t': 1 });
   }
 });
@@ -163,7 +161,7 @@ test("HBase's clients and the shell list a user's snapshots, whatever their name
 
 test('a fixture stays hidden when a reset of the clock replaces the store', async () => {
   const movable = await MovableStore.open(memoryEnv().clock, (env) =>
-    openEmbedded(undefined, { env }),
+    openEmbedded(undefined, { inMemory: true, env }),
   );
   const { connection } = movable;
   const fixtures = new Fixtures(connection, undefined, movable);

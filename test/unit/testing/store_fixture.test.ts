@@ -362,7 +362,10 @@ describe('a store without a folder', () => {
           ? Promise.reject(new Error(String(touched.push(path))))
           : original(path, ...rest);
     }
-    await using db = await open(undefined, { env: { ...real, clock: new TestClock() } });
+    await using db = await open(undefined, {
+      inMemory: true,
+      env: { ...real, clock: new TestClock() },
+    });
     await seeded(db);
     await db.admin.flush();
     await db.backups.export(null, `${folder}/export`);
@@ -378,7 +381,7 @@ describe('a store without a folder', () => {
     await source.backups.create(`${folder}/backups`);
     await source.table('t').put('later', V);
     await source.backups.create(`${folder}/backups`, { incremental: true });
-    await using db = await open(undefined, { env: realEnv() });
+    await using db = await open(undefined, { inMemory: true, env: realEnv() });
     await db.backups.restore(`${folder}/backups`);
     await db.table('t').put('own', V);
     await db.backups.fork(`${folder}/fork`);

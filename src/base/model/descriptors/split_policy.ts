@@ -28,6 +28,8 @@ const DELIMITER_NAME = 'DelimitedKeyPrefixRegionSplitPolicy.delimiter';
 export interface SplitGroups {
   readonly length?: number;
   readonly delimiter?: Uint8Array;
+  /** In a table that cannot split, and so is one group: the groups that its policy names. */
+  readonly tenants?: SplitGroups;
 }
 
 const NO_GROUPS: SplitGroups = {};
@@ -111,7 +113,11 @@ export interface KnowingGroups {
  * a class that is unknown here, which may keep any rows together.
  */
 export function splitGroupsOf(schema: TableSchema): SplitGroups {
-  if (!isAllowed('split', schema)) return ONE_GROUP;
+  const groups = policyGroupsOf(schema);
+  return isAllowed('split', schema) ? groups : { ...ONE_GROUP, tenants: groups };
+}
+
+function policyGroupsOf(schema: TableSchema): SplitGroups {
   try {
     const sizes = { maxFileSizeBytes: 0, memstoreFlushSizeBytes: 0 };
     return splitPolicyOf(schema, sizes).groups ?? NO_GROUPS;
@@ -127,6 +133,10 @@ export function groupLengthOf({ length, delimiter }: SplitGroups, key: Uint8Arra
   const at = delimiter === undefined ? -1 : indexOf(key, delimiter);
   return at < 0 ? null : at + delimiter!.length;
 }
+
+/** Returns how many first bytes of `key` name its tenant; all, if the policy names none. */
+export const tenantLengthOf = (groups: SplitGroups, key: Uint8Array): number =>
+  groupLengthOf(groups.tenants ?? groups, key) || key.length;
 
 /** Each `{ prefix }` transaction searches a short key, for which Buffer's native call is slower. */
 const indexOf = (row: Uint8Array, delimiter: Uint8Array): number =>

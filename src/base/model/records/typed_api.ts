@@ -137,15 +137,15 @@ export interface TypedTable<
    */
   deleteRange(range: WithKeyBounds<DeleteRangeOptions, K>): Promise<number>;
   /**
-   * Runs operations as {@link Table.batch} does, and returns an outcome for each. An operation that
-   * cannot be encoded or decoded fails alone.
+   * Runs operations as {@link Table.batch} does, and returns and throws as that does. An operation
+   * that cannot be encoded or decoded fails alone.
    *
    * @example
    * ```js
    * const outcomes = await tasks.batch([
    *   { put: ['web', 3], values: { title: 'Write docs' } },
    *   { update: ['web', 9], values: { owner: 'bo' } }, // there is no such record
-   * ]);
+   * ], { throwOnError: false });
    * console.log(outcomes.map(({ ok }) => ok)); // [ true, false ]
    * ```
    */

@@ -2,11 +2,11 @@
 import { LATEST, NO_BYTES } from '../../cell/index.ts';
 import { overriding, toError, withCallers } from '../../../io/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
-import { batchWith } from '../../model/conveniences.ts';
+import { ALL_OUTCOMES, batchWith } from '../../model/conveniences.ts';
 import type { Operation, PortableTable } from '../../model/index.ts';
 import { MUTATE_PUT, rowDeleteTs, toByteMutation } from '../../mutation/index.ts';
 import type { CallerMutation } from '../../mutation/index.ts';
-import { toRequest, writesThrough, type Done } from '../../front/batch.ts';
+import { doneOf, toRequest, writesThrough, type Done } from '../../front/batch.ts';
 import { RETRIES, transactIndexed } from '../indexes/hbase_indexes.ts';
 import type { KnownIndexes } from '../indexes/known_indexes.ts';
 import type { RecordPresence } from '../record_presence.ts';
@@ -43,7 +43,7 @@ export function withRecordExpiry<T extends PortableTable>(table: T, writer: Expi
       return { row: NO_BYTES, send: () => Promise.reject(toError(error)), commit: null };
     }
   };
-  const batch: PortableTable['batch'] = (all, options = {}) =>
+  const batch: PortableTable['batch'] = (all, options) =>
     batchWith(options, () => queueBatch(writer.indexes, Array.from(all, inBatch)));
   return overriding<PortableTable>(table, { ...writesThrough(run), batch }) as T;
 }
@@ -61,8 +61,7 @@ function prepare(table: PortableTable, writer: ExpiringWriter, operation: Operat
   const isPlain = mutations.every(({ nonce, onHidden }) => nonce === null && !onHidden);
   if (!mutations.some((one) => needsRewrite(rule, one))) {
     const own = copyArgument(operation);
-    const send = async (): Promise<Done> =>
-      (await table.batch([own], { throwOnError: true }))[0] as Done;
+    const send = async (): Promise<Done> => doneOf(await table.batch([own], ALL_OUTCOMES));
     const deletesRow = 'delete' in own && rowDeleteTs(first!) === LATEST;
     return { row, send, commit: deletesRow && isPlain ? commit : null };
   }

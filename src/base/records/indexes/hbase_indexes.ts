@@ -11,7 +11,7 @@ import { LATEST, NO_BYTES, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../
 import { TYPE_DELETE_FAMILY_VERSION, TYPE_PUT, equalBytes, mapKeyOf } from '../../cell/index.ts';
 import { overriding, RealRandom } from '../../../io/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
-import { batchWith, failed } from '../../model/conveniences.ts';
+import { ALL_OUTCOMES, batchWith, failed } from '../../model/conveniences.ts';
 import { DoNotRetryIOException, AS_READY, IllegalArgumentException } from '../../model/index.ts';
 import { alterTypes, familySettings, readIndexes, scanOfRecords } from '../../model/index.ts';
 import type { Bytes, Column, FillStep, GroupTransaction, ReadOptions } from '../../model/index.ts';
@@ -39,7 +39,7 @@ import {
   selects,
 } from '../../mutation/index.ts';
 import type { CallerMutation } from '../../mutation/index.ts';
-import { toRequest, writesThrough, type Done } from '../../front/batch.ts';
+import { doneOf, toRequest, writesThrough, type Done } from '../../front/batch.ts';
 import { deleteRange } from '../../front/delete_range.ts';
 import { WRITE_IF_FOUND } from '../../front/transaction_table.ts';
 import type { GuardingTable } from '../../front/transaction_table.ts';
@@ -127,8 +127,7 @@ export function withMaintainedWrites<T extends PortableTable>(
           applyOperation(tx as GroupTransaction, operation, { indexes, mutations, guard });
         return (await table.transact(request.row, apply, RETRIES)).value;
       }
-      if (indexes.length === 0)
-        return (await table.batch([operation], { throwOnError: true }))[0] as Done;
+      if (indexes.length === 0) return doneOf(await table.batch([operation], ALL_OUTCOMES));
       const widened = await widenVersionDelete(known, operation, mutations[0]!);
       if (widened === null) for (const mutation of mutations) checkFollowed(indexes, mutation);
       return new IndexedWrite(table, indexes, request.row).run(async (tx) => ({
@@ -142,7 +141,7 @@ export function withMaintainedWrites<T extends PortableTable>(
     };
     return known.writeOrder.run(mapKeyOf(request.row), () => withCurrent(known, attempt));
   };
-  const batch: PortableTable['batch'] = (operations, options = {}) =>
+  const batch: PortableTable['batch'] = (operations, options) =>
     batchWith(options, () => Promise.all(operations.map((one) => run(one).catch(failed))));
   const writes: Partial<PortableTable> = {
     ...writesThrough(run),
@@ -274,7 +273,7 @@ class IndexedWrite {
       .flatMap((index) => entryOf(index, after))
       .map(([index, row]) => [index, row, token]);
     const puts = this.#added.map((entry) => putOf(entry, key, expiryOf(entry[0], mutations)));
-    await this.#table.batch(puts, { throwOnError: true });
+    await this.#table.batch(puts);
     for (const [index] of this.#added)
       tx.put(key, { [tokenColumn(index)]: token }, expiryOf(index, mutations));
     const old = this.#indexes.flatMap((index) =>
@@ -401,7 +400,7 @@ export async function fillOnHBase(
     const puts = records.flatMap((one) =>
       entryOf(entries, one).map((entry) => putOf(entry, one.row)),
     );
-    await table.batch(puts, { throwOnError: true });
+    await table.batch(puts);
     if (rows.length === FILL_ROWS) {
       await table.put(positionRow, { [tokenColumn(entries)]: rows.at(-1)!.row });
       return { rows: records.length, isDone: false };

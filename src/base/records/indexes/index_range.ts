@@ -12,6 +12,7 @@ import {
 import { requireArray, shown, toValueBytes } from '../../model/index.ts';
 import type { IndexEntries, IndexedColumn, ScanOptions } from '../../model/index.ts';
 import { encodingsOf } from '../../model/records/codecs.ts';
+import { refuseUnsetPrefix } from '../../front/reads.ts';
 import type { RecordSchema } from '../record_schema.ts';
 
 /**
@@ -24,6 +25,7 @@ export function rangeOf<Bound>(
     Partial<Record<'prefix' | 'start' | 'stop', Bound | undefined>>,
   encode: (values: Bound) => readonly Uint8Array[],
 ): ScanOptions {
+  refuseUnsetPrefix(given);
   const { prefix, start, stop, startInclusive = true, stopInclusive = false } = given;
   const { reversed = false, limit, signal } = given;
   for (const flag of [reversed, startInclusive, stopInclusive]) {

@@ -25,10 +25,10 @@ async function openScan(
   flags: IndexFlags,
 ): Promise<Scanner> {
   const { prefix, start, stop, ...rest } = flags;
-  const options = types.where(scanOptionsOf(rest, types), flags.where);
+  const { prefix: _, ...options } = types.where(scanOptionsOf(rest, types), flags.where);
   return (await UntypedIndex.open(store, table, flags.index!)).scan({
     ...options,
-    prefix,
+    ...(prefix !== undefined && { prefix }),
     start,
     stop,
   });

@@ -2,9 +2,9 @@
  * Explains a read: which regions, memstores and files it read or skipped, which blocks it used, and
  * why cells were hidden. The ordinary read runs, and its results are counted and discarded.
  */
-import { checkExplainTarget } from '../../../base/front/index.ts';
+import { checkExplainTarget, toRead, toScan } from '../../../base/front/index.ts';
 import { END, WAIT, compareBytes, joinHalves } from '../../../base/cell/index.ts';
-import { normalizeRead, normalizeScan, toRow } from '../../../base/model/index.ts';
+import { toRow } from '../../../base/model/index.ts';
 import type {
   BlockCounts,
   BlocksRead,
@@ -109,7 +109,7 @@ class Explainer {
   ): Promise<ReadExplanation> {
     const { reads } = this.#engine;
     const row = toRow(target.get);
-    const spec = prepareFilter(normalizeRead(target.options));
+    const spec = prepareFilter(toRead(target.options).spec);
     const moment = await reads.moment(spec, target.options?.asOf);
     const table = reads.table(tableName, spec);
     for (const { family } of spec.families ?? []) table.familyIndex(family);
@@ -130,7 +130,7 @@ class Explainer {
     target: Extract<ExplainTarget, { scan: unknown }>,
   ): Promise<ReadExplanation> {
     const { reads } = this.#engine;
-    const spec = prepareScan(normalizeScan(target.scan));
+    const spec = prepareScan(toScan(target.scan).spec);
     const moment = await reads.moment(spec, target.scan.asOf);
     const table = reads.table(tableName, spec);
     const hold = reads.hold(moment);

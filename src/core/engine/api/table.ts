@@ -6,6 +6,7 @@ import {
   checkAndMutateAll,
   deleteRange,
   mutateRows,
+  refuseLostWrites,
   toCheckedWrite,
   toExists,
   toRead,
@@ -67,11 +68,12 @@ import type {
   Values,
 } from '../../../base/model/index.ts';
 import { SPLIT_GROUPS, type KnowingGroups } from '../../../base/model/descriptors/split_policy.ts';
+import { NOW_MS, type KnowingTime } from '../../../base/model/times.ts';
 import {
   FSYNC_WAL,
-  checkLostPut,
   checkOperation,
   isBlind,
+  isOnlyExact,
   ownRow,
   toDurability,
 } from '../../../base/mutation/index.ts';
@@ -104,6 +106,9 @@ export class EmbeddedTable implements Table, IndexHost {
       if (!(#engine in this)) return null;
       this.#engine.checkOpen();
       return this.#engine.catalog.writable(this.name).current.splitGroups;
+    };
+    (this.prototype as KnowingTime)[NOW_MS] = function (this: object) {
+      return #engine in this ? this.#engine.reads.clock.followedMs() : undefined;
     };
   }
 
@@ -257,7 +262,8 @@ export class EmbeddedTable implements Table, IndexHost {
   }
 
   /** Runs a write, and resolves after the `onHidden` of its puts was called. May throw. */
-  #write({ kind, mutations, conditions }: WriteRequest): Promise<CheckAndMutateResult> {
+  #write(request: WriteRequest): Promise<CheckAndMutateResult> {
+    const { kind, mutations, conditions } = request;
     const { name } = this;
     const first = mutations[0]!;
     const isWatched = mutations.some(({ onHidden }) => onHidden !== undefined);
@@ -265,7 +271,7 @@ export class EmbeddedTable implements Table, IndexHost {
     if (kind === 'single' && isBlind(first) && first.nonce === null && !isWatched) {
       return this.#paced(this.#byteRows.write(name, first));
     }
-    checkLostPut(mistakesOf(this), name, mutations);
+    refuseLostWrites(mistakesOf(this), name, request);
     const answer =
       kind === 'mutateRows'
         ? this.#byteRows.mutateRows(name, mutations, conditions)
@@ -281,7 +287,9 @@ export class EmbeddedTable implements Table, IndexHost {
   increment(row: Bytes, amounts: Amounts, options?: IncrementOptions): Promise<MutationResult> {
     try {
       this.#engine.checkOpen();
-      const answer = options === undefined ? this.#incrementPlain(row, amounts) : null;
+      const isExact = options !== undefined && isOnlyExact(options);
+      const answer =
+        options === undefined || isExact ? this.#incrementPlain(row, amounts, isExact) : null;
       if (answer !== null) return this.#paced(answer);
       return this.#write(toWrite({ increment: row, amounts, options })).then(committed);
     } catch (error) {
@@ -290,14 +298,21 @@ export class EmbeddedTable implements Table, IndexHost {
   }
 
   /** Increments one counter by a number on the fast path. Returns null if that does not apply. */
-  #incrementPlain(row: Bytes, amounts: Amounts): Promise<MutationResult> | null {
+  #incrementPlain(row: Bytes, amounts: Amounts, isExact: boolean): Promise<MutationResult> | null {
     if (typeof amounts !== 'object' || amounts === null || isList(amounts)) return null;
     const names = Object.keys(amounts);
     const amount = names.length === 1 ? amounts[names[0]!] : null;
     if (typeof amount !== 'number' || !Number.isSafeInteger(amount)) return null;
     const bytes = this.#rows.of(row);
     this.#fastIncrement ??= new FastIncrement(this.#engine);
-    return this.#fastIncrement.run(this.name, bytes, names[0]!, amount, this.#plainOptions);
+    return this.#fastIncrement.run(
+      this.name,
+      bytes,
+      names[0]!,
+      amount,
+      isExact,
+      this.#plainOptions,
+    );
   }
 
   readonly #plainOptions = (table: TableState, buffer: MutationBuffer): CommitOptions =>
@@ -334,8 +349,11 @@ export class EmbeddedTable implements Table, IndexHost {
     }
   }
 
-  checkAndMutateAll(checks: readonly CheckAndMutate[]): Promise<CheckAndMutateOutcome[]> {
-    return checkAndMutateAll(checks, (operations) => this.#batch(operations));
+  checkAndMutateAll(
+    checks: readonly CheckAndMutate[],
+    options?: BatchOptions,
+  ): Promise<CheckAndMutateOutcome[]> {
+    return checkAndMutateAll(checks, options, (operations) => this.#batch(operations));
   }
 
   mutateRows(given: readonly Mutation[]): Promise<bigint>;
@@ -371,7 +389,6 @@ export class EmbeddedTable implements Table, IndexHost {
     order?: BatchOrder,
     gets?: MeteredGets,
   ): Promise<OperationOutcome[]> {
-    if (options === undefined) return this.#batch(operations, order, gets);
     return batchWith(options, () => this.#batch(operations, order, gets));
   }
 

@@ -29,6 +29,7 @@ import type { WritePlan } from '../write/locked_commit.ts';
 import { TransactMemory } from './memory.ts';
 import type { Snapshot } from './own_writes.ts';
 import { TransactView } from './view.ts';
+import { tenantLengthOf } from '../../../base/model/descriptors/split_policy.ts';
 
 /** `tso` is null if nothing was written. `rows` is empty if a table was altered or dropped. */
 export type CommitOutcome =
@@ -214,6 +215,7 @@ export class Attempt {
       bounds: bounds!,
       keyed: table,
       testPolicy: (test) => test(table.current.splitGroups),
+      tenantLength: () => tenantLengthOf(table.current.splitGroups, region.target as Uint8Array),
     };
     this.#tables.push(transactionTable(this.#operations, view, prefix, this.#request.mistakes));
     return this.#tables.at(-1)!;

@@ -317,7 +317,7 @@ export class OwnWrites {
     if (versions > 1 || newestMsIn(old) > this.#snapshot.moment.nowMs) return null;
     if (u64(cells, timestampAt(cells, from + 4)) !== LATEST) return null;
     const own = Buffer.from(cells);
-    addCounter(own, to - COUNTER_SIZE, packedIn, heldTo - COUNTER_SIZE);
+    if (!addCounter(own, to - COUNTER_SIZE, packedIn, heldTo - COUNTER_SIZE)) return null;
     this.addBlind({ ...increment, type: MUTATE_PUT, cells: own });
     return own.subarray(to - COUNTER_SIZE, to);
   }

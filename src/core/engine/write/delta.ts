@@ -12,10 +12,12 @@ import {
   copyBytes,
   putU32,
   timestampAt,
+  toStringBinary,
   u32,
 } from '../../../base/cell/index.ts';
 import type { CellView } from '../../../base/cell/index.ts';
 import { DoNotRetryIOException } from '../../../base/model/index.ts';
+import { shownRecord } from '../../../base/model/shown_keys.ts';
 import { MUTATE_INCREMENT, ttlOfTags } from '../../../base/mutation/index.ts';
 import type { ByteMutation } from '../../../base/mutation/index.ts';
 import type { MutationBuffer } from '../../../storage/region/index.ts';
@@ -85,6 +87,7 @@ export class OldCell {
 export class Delta {
   readonly #cell = newCellFields();
   #isIncrement = true;
+  #isExact = false;
   #block: Uint8Array = EMPTY;
   #valueAt = 0;
   #valueLength = 0;
@@ -99,6 +102,7 @@ export class Delta {
     const { cells } = mutation;
     const stampAt = timestampAt(cells, at);
     this.#isIncrement = mutation.type === MUTATE_INCREMENT;
+    this.#isExact = mutation.isExact === true;
     this.#block = cells;
     this.#valueAt = stampAt + 9;
     this.#valueLength = u32(cells, at + 4);
@@ -112,10 +116,11 @@ export class Delta {
   }
 
   /** Sets the delta to an increment by a safe integer, encoded into the 8 bytes of `scratch`. */
-  setAmount(amount: number, scratch: Uint8Array): this {
+  setAmount(amount: number, scratch: Uint8Array, isExact: boolean): this {
     putU32(scratch, 0, Math.floor(amount / TWO_32) >>> 0);
     putU32(scratch, 4, amount >>> 0);
     this.#isIncrement = true;
+    this.#isExact = isExact;
     this.#block = scratch;
     this.#valueAt = 0;
     this.#valueLength = COUNTER_SIZE;
@@ -133,7 +138,8 @@ export class Delta {
    * Without an old cell the delta is stored as it is. With one, the new cell is a put at the
    * commit's time or at the old cell's minimum timestamp, whichever is later: the delta's own
    * timestamp could sort it after the old cell. It keeps the old cell's TTL unless the delta has
-   * one. Throws DoNotRetryIOException for a counter that is not 8 bytes or a cell over the limit.
+   * one. Throws DoNotRetryIOException for a counter that is not 8 bytes, an exact sum that does not
+   * fit them, or a cell over the limit.
    */
   apply(
     buffer: MutationBuffer,
@@ -165,8 +171,9 @@ export class Delta {
     const at = buffer.add(cell);
     copyBytes(this.#block, this.#valueAt, buffer.buf, at + kept, this.#valueLength);
     if (old === null) return at;
-    if (this.#isIncrement) addCounter(buffer.buf, at, old.block, old.valueAt);
-    else copyBytes(old.block, old.valueAt, buffer.buf, at, kept);
+    if (!this.#isIncrement) copyBytes(old.block, old.valueAt, buffer.buf, at, kept);
+    else if (!addCounter(buffer.buf, at, old.block, old.valueAt) && this.#isExact)
+      throw overflow(table, row, column);
     return at;
   }
 }
@@ -176,10 +183,24 @@ function checkCounter(length: number): void {
   throw new DoNotRetryIOException(`Field is not a long, it's ${length} bytes wide`);
 }
 
-/** Adds the 64-bit number at `otherAt` of `other` to the one at `at`, wrapping around as Java does. */
-export function addCounter(buf: Uint8Array, at: number, other: Uint8Array, otherAt: number): void {
+const overflow = (table: TableState, row: Uint8Array, { qualifier }: ResolvedColumn): Error =>
+  new DoNotRetryIOException(
+    `Cannot increment ${toStringBinary(qualifier)} of record ${shownRecord(table, row)}: the sum does not fit a signed 64-bit number. Count in a larger unit`,
+  );
+
+/**
+ * Adds the 64-bit number at `otherAt` of `other` to the one at `at`. Returns false if the sum has
+ * wrapped around, as it does in Java.
+ */
+export function addCounter(
+  buf: Uint8Array,
+  at: number,
+  other: Uint8Array,
+  otherAt: number,
+): boolean {
   const low = u32(buf, at + 4) + u32(other, otherAt + 4);
-  const carry = low > 0xffffffff ? 1 : 0;
-  putU32(buf, at, (u32(buf, at) + u32(other, otherAt) + carry) >>> 0);
+  const high = (u32(buf, at) | 0) + (u32(other, otherAt) | 0) + (low > 0xffffffff ? 1 : 0);
+  putU32(buf, at, high >>> 0);
   putU32(buf, at + 4, low >>> 0);
+  return high === (high | 0);
 }

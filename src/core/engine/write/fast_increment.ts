@@ -53,6 +53,7 @@ export class FastIncrement {
     row: Uint8Array,
     columnName: string,
     amount: number,
+    isExact: boolean,
     optionsOf: (table: TableState, mutation: MutationBuffer) => CommitOptions,
   ): Promise<MutationResult> | null {
     const { catalog, reads, readPoint, rows } = this.#engine;
@@ -69,7 +70,7 @@ export class FastIncrement {
     const mayCache = isCached || cell?.isUnmarked === true;
     const mutation = rows.take();
     try {
-      const delta = this.#delta.setAmount(amount, this.#amount);
+      const delta = this.#delta.setAmount(amount, this.#amount, isExact);
       const sumAt = delta.apply(mutation, table, row, column, old);
       const options = optionsOf(table, mutation);
       if (!rows.tryCommit(table, region, mutation, options, true)) return null;

@@ -103,7 +103,7 @@ export class FastWrites {
       if (own === null || own !== (region ??= own)) return null;
       const from = buffer.count;
       if ('put' in one) {
-        // The delete may hide this put, which the slow path reports.
+        // The delete may hide this put, which the slow path refuses.
         if (deleted?.has(mapKeyOf(row)) === true) return null;
         this.#encoder.put(buffer, table, row, one.values, one.options);
       } else {

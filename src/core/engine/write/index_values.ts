@@ -28,8 +28,6 @@ export const AT_COMMIT: number = 2 ** 64;
 const LATE: number = 2 ** 65;
 /** Stands for the millisecond before the commit's, which only a two-phase transaction can name. */
 export const BEFORE_COMMIT: number = -Infinity;
-/** A write waits for a cell that is this far ahead of the clock, as a replace does. */
-export const AHEAD_MS_MAX = 1000;
 
 export interface Version {
   readonly value: Uint8Array;

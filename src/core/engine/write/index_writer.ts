@@ -26,9 +26,10 @@ import type { TableState } from '../state/table_state.ts';
 import { EntryCells } from './entry_cells.ts';
 import { scanRow } from './scan_row.ts';
 import { AT_COMMIT, addErasure, changeOf, latestPutTime, storedVersion } from './index_values.ts';
-import { AHEAD_MS_MAX, aheadOfClock, valuesOf } from './index_values.ts';
+import { aheadOfClock, valuesOf } from './index_values.ts';
 import type { Version } from './index_values.ts';
 import { findDeletedPut } from './version_rules.ts';
+import { AHEAD_MS_MAX } from '../../../base/model/times.ts';
 
 export interface IndexDependencies {
   readonly reads: Pick<Reads, 'appliedRow' | 'openRegion' | 'clock' | 'newestCell'>;

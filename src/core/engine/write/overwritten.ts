@@ -13,10 +13,11 @@ import type { CommitPart } from '../commit/commit_queue.ts';
 import type { Steps } from '../read/steps.ts';
 import { covers } from '../state/table_indexes.ts';
 import { columnAt } from './encode_cells.ts';
-import { AHEAD_MS_MAX, AT_COMMIT, addErasure, timeOf, versionOf } from './index_values.ts';
+import { AT_COMMIT, addErasure, timeOf, versionOf } from './index_values.ts';
 import type { Version } from './index_values.ts';
 import type { IndexDependencies } from './index_writer.ts';
 import { findTtlOverwrite } from './version_rules.ts';
+import { AHEAD_MS_MAX } from '../../../base/model/times.ts';
 
 /**
  * Adds the markers for `MutationBuffer#erasing`, while the part's rows are locked or free. Throws

@@ -18,9 +18,10 @@ import { isOfFamily } from '../state/table_indexes.ts';
 import type { MaintainedIndex, TableIndexes } from '../state/table_indexes.ts';
 import type { TableState } from '../state/table_state.ts';
 import { EntryCells } from './entry_cells.ts';
-import { AHEAD_MS_MAX, AT_COMMIT, BEFORE_COMMIT, addErasure } from './index_values.ts';
+import { AT_COMMIT, BEFORE_COMMIT, addErasure } from './index_values.ts';
 import { aheadOfClock, storedVersion, valuesOf } from './index_values.ts';
 import type { Version } from './index_values.ts';
+import { AHEAD_MS_MAX } from '../../../base/model/times.ts';
 
 const UNIQUE =
   'the index is unique, and a two-phase transaction cannot keep a value free until its commit';

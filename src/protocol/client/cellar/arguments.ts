@@ -173,6 +173,7 @@ export class WriteArguments {
     if (type === MUTATE_DELETE) return ['delete', row, options];
     if (ttlMs > 0) options['ttl'] = mutation.erases === true ? erasingTtl(ttlMs) : ttlMs;
     if (!timeRange.isAllTime) options['timeRange'] = rangeOf(timeRange);
+    if (mutation.isExact === true) options['isExact'] = true;
     if (!mutation.returnResults) options['returnResults'] = false;
     if (onHidden !== undefined)
       options['onHidden'] = { listener: this.listeners.push(onHidden) - 1 };

@@ -33,7 +33,7 @@ import { allOf, anyOf, compare, isAbsent } from './conditions.ts';
 /** HBase's own bound on the clocks of a cluster (hbase.master.maxclockskew). */
 const SKEW_MS_MAX = 30_000;
 /** After this time the server has left the millisecond of a read, whatever its clock shows. */
-const TICK_MS = 2;
+export const TICK_MS = 2;
 const ATTEMPTS_MAX = 50;
 const BACKOFF_MS_MAX = 200;
 const CONCURRENT_MAX = 64;

@@ -4,6 +4,7 @@ import {
   checkAndMutateAll,
   deleteRange,
   mutateRows,
+  refuseLostWrites,
   sendBatch,
   toCheckedWrite,
   toRead,
@@ -25,6 +26,7 @@ import {
   reportingTo,
   notingKeysIn,
 } from '../../../base/model/index.ts';
+import { NOW_MS, type KnowingTime } from '../../../base/model/times.ts';
 import { batchWith } from '../../../base/model/conveniences.ts';
 import type { BatchOptions } from '../../../base/model/index.ts';
 import type {
@@ -59,7 +61,7 @@ import type {
   Values,
   WithOptionalTso,
 } from '../../../base/model/index.ts';
-import { checkLostPut, isBlind, ownRow } from '../../../base/mutation/index.ts';
+import { ownRow } from '../../../base/mutation/index.ts';
 import {
   encodeScanOptions,
   readRowResponse,
@@ -92,6 +94,7 @@ import { callMultiRow } from './multi_row.ts';
 import { RegionScan } from './region_scan.ts';
 import { isReplace, runWithReplaces } from './replace.ts';
 import type { RowAccess } from './replace.ts';
+import { runRounds, toRounds } from './rounds.ts';
 import { transact } from './transact.ts';
 
 const GET: Uint8Array = Buffer.from('Get');
@@ -103,6 +106,9 @@ export class HBaseTable implements PortableTable {
   static {
     wrapTable(this.prototype);
     withSummary(this.prototype, 'Table', ({ name }) => ({ name }));
+    (this.prototype as KnowingTime)[NOW_MS] = function (this: object) {
+      return #cluster in this ? this.#cluster.session.env.clock.nowMs() : undefined;
+    };
   }
 
   readonly name: string;
@@ -173,7 +179,7 @@ export class HBaseTable implements PortableTable {
   #toAction(request: BatchRequest): Action {
     const action = toAction(request);
     this.#cluster.work.check(this.#table, action.mutations);
-    checkLostPut(mistakesOf(this), this.#table, action.mutations);
+    if (request.kind !== 'get') refuseLostWrites(mistakesOf(this), this.#table, request);
     return action;
   }
 
@@ -263,18 +269,17 @@ export class HBaseTable implements PortableTable {
   }
 
   batch(operations: readonly Operation[], options?: BatchOptions): Promise<OperationOutcome[]> {
-    if (options === undefined) return this.#batch(operations);
     return batchWith(options, () => this.#batch(operations));
   }
 
   #batch(operations: readonly Operation[]): Promise<OperationOutcome[]> {
     const accept = (operation: Operation): Action => this.#toAction(toRequest(operation));
     return sendBatch(operations, accept, (actions) => {
-      const plain = actions.flatMap(({ isAtomic, mutations }) => (isAtomic ? [] : mutations));
-      // Any other action may divide the batch into calls with different timestamps.
-      if (plain.length === actions.length && plain.every(isBlind))
-        checkLostPut(mistakesOf(this), this.name, plain);
-      return this.#run('batch', actions);
+      const rounds = mistakesOf(this).isOwnCall ? toRounds(actions) : [];
+      if (rounds.length < 2) return this.#run('batch', actions);
+      return this.#cluster.session.run('batch', this.#limits, (op) =>
+        runRounds(op, this.#access('batch'), actions, rounds),
+      );
     });
   }
 
@@ -322,8 +327,11 @@ export class HBaseTable implements PortableTable {
     return { processed: processed === true, tso: null, result };
   }
 
-  checkAndMutateAll(checks: readonly CheckAndMutate[]): Promise<CheckAndMutateOutcome[]> {
-    return checkAndMutateAll(checks, (operations) => this.#batch(operations));
+  checkAndMutateAll(
+    checks: readonly CheckAndMutate[],
+    options?: BatchOptions,
+  ): Promise<CheckAndMutateOutcome[]> {
+    return checkAndMutateAll(checks, options, (operations) => this.#batch(operations));
   }
 
   /**

@@ -65,6 +65,8 @@ export async function transact<T>(
       bounds: region,
       keyed: access.table,
       testPolicy,
+      tenantLength: (enough) =>
+        session.policies.tenantLength(table, request.region.target as Uint8Array, enough, describe),
     };
     const list = new OperationList();
     const outcome = await cluster.work.run(outside, () =>

@@ -11,6 +11,7 @@ import { parseBoolean, parseInteger, parseLong } from './formats/scalars.ts';
 import { filterOption, historyOptions, parseRowSpec, readOptions } from './row_spec.ts';
 import { rowRange, selectColumns } from './row_spec.ts';
 import { FETCH_BYTES, FETCH_ROWS, cellsWithin, respondWithRows, toRestRow } from './row_stream.ts';
+import { ALL_OUTCOMES } from '../../../base/model/conveniences.ts';
 
 /** Rows that a multiget reads in one step. */
 export const MULTIGET_ROWS = 16;
@@ -65,7 +66,7 @@ export function getMany(deps: RestDependencies, call: Call): Promise<RestRespons
   async function* batches(): AsyncGenerator<RestRow[]> {
     const table = deps.connection.table(call.name);
     for (let at = 0; at < gets.length; at += MULTIGET_ROWS) {
-      const outcomes = await table.batch(gets.slice(at, at + MULTIGET_ROWS));
+      const outcomes = await table.batch(gets.slice(at, at + MULTIGET_ROWS), ALL_OUTCOMES);
       const rows: RestRow[] = [];
       for (const outcome of outcomes) {
         if (!outcome.ok) throw outcome.error;

@@ -116,7 +116,7 @@ async function putRows(
   });
   await call.inSlices(puts, async (slice) => {
     if (slice.length === 1) await table.put(slice[0]!.put, slice[0]!.values);
-    else await table.batch(slice, { throwOnError: true });
+    else await table.batch(slice);
   });
   return OK;
 }

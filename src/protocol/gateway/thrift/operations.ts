@@ -16,6 +16,7 @@ import { OpenScan } from './open_scan.ts';
 import type { Page, ResultsCodec } from './open_scan.ts';
 import { Pace } from './pace.ts';
 import { ATTRIBUTE_ENTRIES } from './protections.ts';
+import { ALL_OUTCOMES } from '../../../base/model/conveniences.ts';
 
 /** Options under construction. Undefined members are left for the store to ignore. */
 export type Draft<T> = { -readonly [K in keyof T]?: T[K] | undefined };
@@ -177,7 +178,7 @@ export async function runBatch(
   const results: (Result | null)[] = [];
   let failure: Error | undefined;
   await inParts(context, operations, countCells, async (part) => {
-    for (const outcome of await context.connection.table(table).batch(part)) {
+    for (const outcome of await context.connection.table(table).batch(part, ALL_OUTCOMES)) {
       if (outcome.ok) results.push(outcome.result);
       else failure ??= outcome.error;
     }

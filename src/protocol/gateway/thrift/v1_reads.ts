@@ -74,7 +74,7 @@ interface ScanArguments extends ReadArguments {
 function openScanner(args: ScanArguments, context: CallContext): number {
   const options = readOptions(args);
   selectRows(options, args.start, args.stop);
-  options.prefix = args.prefix;
+  if (args.prefix !== undefined) options.prefix = args.prefix;
   options.batch = positive(args.batch);
   options.reversed = args.reversed;
   options.cacheBlocks = args.cacheBlocks;

@@ -14,6 +14,7 @@ import {
 } from '../../../base/cell/index.ts';
 import { COMPARE_OPERATORS, STORE_LIMIT_NONE, toValueBytes } from '../../../base/model/index.ts';
 import type {
+  ComparatorSpec,
   CompareOperator,
   FilterSpec,
   ReadSpec,
@@ -240,7 +241,7 @@ export type ConditionTest =
       readonly family: string;
       readonly qualifier: Uint8Array;
       readonly operator: CompareOperator;
-      readonly value: Uint8Array;
+      readonly value: Uint8Array | bigint;
     };
 
 /** Returns a Condition message. */
@@ -255,7 +256,12 @@ export function encodeCondition(
     writer.bytes(2, toBytes(test.family));
     writer.bytes(3, test.qualifier);
     writer.uint32(4, COMPARE_OPERATORS.indexOf(test.operator));
-    writeComparator(writer, 5, { type: 'BinaryComparator', value: test.value });
+    const { value } = test;
+    const comparator: ComparatorSpec =
+      typeof value === 'bigint'
+        ? { type: 'LongComparator', value }
+        : { type: 'BinaryComparator', value };
+    writeComparator(writer, 5, comparator);
   } else writeFilter(writer, 7, test);
   if (!timeRange.isAllTime) writeTimeRange(writer, 6, timeRange);
   return writer.take();

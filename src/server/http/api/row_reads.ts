@@ -96,7 +96,12 @@ async function readIndexPage(
     : { start: lower, stop: upper };
   const startMs = env.clock.monotonicMs();
   const index = await UntypedIndex.open(connection, tableNameOf(request), name!);
-  const bounds = { ...range, prefix, cursor, limit: limitOf(query) };
+  const bounds = {
+    ...range,
+    ...(prefix !== undefined && { prefix }),
+    cursor,
+    limit: limitOf(query),
+  };
   const options = { ...read, ...bounds, signal: signalOf(request) };
   const { records, next } = await index.page(options, PAGE_BYTES);
   const format = formatOf(query);

@@ -29,6 +29,7 @@ import { hasMobReference } from '../../../base/mutation/index.ts';
 import { PackedCell } from '../../../storage/region/index.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
 import { byRow, type DeferredRows } from './deferred_rows.ts';
+import { ALL_OUTCOMES } from '../../../base/model/conveniences.ts';
 
 const ATTEMPTS_MAX = 5;
 
@@ -101,7 +102,7 @@ export class CellWriter {
     const rows = this.#deferred && byRow(mutations);
     for (let attempt = 1; ; attempt++) {
       try {
-        const outcomes = await this.#table.batch(rows ?? mutations);
+        const outcomes = await this.#table.batch(rows ?? mutations, ALL_OUTCOMES);
         for (const [i, outcome] of outcomes.entries()) {
           if (outcome.ok) continue;
           if (rows === null) throw outcome.error;

@@ -71,7 +71,7 @@ describe('dead data', () => {
 
   test('goes in a store in memory', async () => {
     const machine = new TestMachine();
-    await using db = await openEmbedded(undefined, { env: machine.env });
+    await using db = await openEmbedded(undefined, { inMemory: true, env: machine.env });
     await fill(db);
     await machine.elapse(21 * DAY);
     expect(await cellsOf(db)).toBe(1);

@@ -35,8 +35,8 @@ export async function makeCall({ table }: Context, map: SortedMap, step: Call) {
   const elements = args.lend(operations.map((one) => args.element(one)));
   if (kind === 'mutateRows') return args.pass(() => table.mutateRows(elements));
   if (kind === 'mutateRow') return args.pass(() => table.mutateRow(operations[0]!.row, elements));
-  const found = (await args.pass(() => table.batch(elements))).map((one, i) =>
-    one.ok ? { value: convertReturned(operations[i]!, one) } : failure(one.error),
+  const found = (await args.pass(() => table.batch(elements, { throwOnError: false }))).map(
+    (one, i) => (one.ok ? { value: convertReturned(operations[i]!, one) } : failure(one.error)),
   );
   expectList('map: batch', found, expected);
 }

@@ -16,7 +16,7 @@ const ADA = { email: 'old', größe: 'm', tags: { a: 'b' } };
 
 async function start(more = {}) {
   const clock = new TestClock();
-  const store = await open(undefined, { env: { ...realEnv(), clock } });
+  const store = await open(undefined, { inMemory: true, env: { ...realEnv(), clock } });
   const server = await startServer({ connection: store, http: { port: 0 } });
   onTestFinished(() => server.close().then(() => store.close()));
   const table = await declareTable(store, { name: 't', fields: FIELDS, ...more });

@@ -1,4 +1,4 @@
-/** The target `{ prefix }` covers exactly its rows, and a bare prefix reports what lies outside it. */
+/** The target `{ prefix }` covers exactly its rows, and a bare target those of its tenant. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, declareTable, open, orderedKey, required } from '../../../../src/index.ts';
 import { Operation } from '../../../../src/protocol/client/rpc/session.ts';
@@ -139,7 +139,7 @@ describe.each(WAYS)('on %s', (way) => {
     for (const [name, call] of Object.entries(TYPED_CALLS)) {
       expect(await tryCall(notes, bolt, call, ['bolt', 1]), name).toBe('done');
       expect(await tryCall(notes, bolt, call, ['bolton', 1]), name).toBe(REFUSED);
-      expect(await tryCall(notes, ['bolt'], call, ['bolton', 1]), name).toBe(OUTSIDE);
+      expect(await tryCall(notes, ['bolt'], call, ['bolton', 1]), name).toBe(REFUSED);
     }
     expect(await notes.get(['bolton', 1])).toEqual({ state: 'draft' });
   });
@@ -179,14 +179,15 @@ describe.each([...WAYS, 'native'] as const)('mistakes on %s', (way) => {
       ['two', { prefix: 'ab' }, 'ab1', 'done'],
       ['never', { prefix: 'a' }, 'a1', 'done'],
       ['none', 'a/', 'a/1', 'done'],
-      ['none', 'a/1', 'a/2', OUTSIDE],
+      ['none', 'a/1', 'a/2', REFUSED],
+      ['none', 'a/1', 'a/1', 'done'],
       ['none', '', 'b', 'done'],
       ['none', { region }, 'c', 'done'],
       ['slash', 'a/1', 'a/2', 'done'],
-      ['slash', 'a/', 'b/1', OUTSIDE],
+      ['slash', 'a/', 'b/1', REFUSED],
       ['two', 'ab1', 'ab2', 'done'],
-      ['two', 'ab1', 'ac1', OUTSIDE],
-      ['never', 'a', 'b', 'done'],
+      ['two', 'ab1', 'ac1', REFUSED],
+      ['never', 'a', 'b', REFUSED],
     ] as const) {
       const label = JSON.stringify([name, target, row]);
       for (const call of [UNTYPED_CALLS.get, UNTYPED_CALLS.put])
@@ -200,7 +201,7 @@ describe.each([...WAYS, 'native'] as const)('mistakes on %s', (way) => {
     expect(await tables.none.exists('a/')).toBe(true);
   });
 
-  test('a bare prefix still writes another row, and no check costs a further call', async () => {
+  test('no check of a target costs a further call', async () => {
     const codes = warnings();
     const table = await tableOf(await reach(way, {}), 'u', BY_SLASH);
     const callsOf = async (target, row) => {
@@ -212,17 +213,17 @@ describe.each([...WAYS, 'native'] as const)('mistakes on %s', (way) => {
     };
     const bare = await callsOf('a/', 'a/1');
     expect([await callsOf({ prefix: 'a/' }, 'a/1'), codes]).toEqual([bare, []]);
-    expect(await callsOf('a/', 'b/1')).toBe(bare);
-    expect([codes, (await table.get('b/1')).int64('f:n')]).toEqual([[OUTSIDE], 3n]);
+    expect(await callsOf('a/1', 'a/2')).toBe(bare);
+    expect([codes, (await table.get('a/2')).int64('f:n')]).toEqual([[], 3n]);
   });
 });
 
-test('the scan of a bare prefix is a mistake if its range leaves the rows that stay together', async () => {
+test('the scan under a bare target is refused if its range leaves the rows that stay together', async () => {
   const table = await tableOf(await reach('open', STRICT), 'u', BY_SLASH);
   const scan = (options) => tryCall(table, 'a/1', (tx) => tx.scan(options), null);
-  for (const options of [{}, { start: 'a/' }, { stop: 'a0' }, { prefix: 'a' }, { prefix: 'b/' }])
-    expect(await scan(options), JSON.stringify(options)).toBe(OUTSIDE);
-  for (const options of [{ prefix: 'a/1' }, { prefix: 'a/' }, { limit: 0 }])
+  for (const options of [{ start: 'a' }, { stop: 'b' }, { prefix: 'a' }, { prefix: 'b/' }])
+    expect(await scan(options), JSON.stringify(options)).toBe(REFUSED);
+  for (const options of [{}, { start: 'a/' }, { stop: 'a0' }, { prefix: 'a/1' }, { limit: 0 }])
     expect(await scan(options), JSON.stringify(options)).toBe('done');
 });
 
@@ -340,9 +341,9 @@ describe.each([...WAYS, 'native'] as const)('the present split policy on %s', (w
     const outcomes = [
       await mutate(table, 'a', 'b'),
       await resultOf(table.transact({ prefix: 'c' }, (tx) => tx.exists('c'))),
-      await resultOf(table.transact('a', (tx) => tx.exists('b'))),
+      await resultOf(table.transact('a', (tx) => tx.exists('ab'))),
     ];
-    expect(outcomes).toEqual(['done', false, true]);
+    expect(outcomes).toEqual(['done', false, false]);
   });
 });
 

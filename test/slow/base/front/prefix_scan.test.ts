@@ -15,12 +15,18 @@ const SCANS = [
   ['b', { stop: 'b3', stopInclusive: true }, REFUSED],
   ['b', { prefix: 'b', limit: 2 }, 'b1,b2'],
   ['b', { start: 'b', stop: 'b3' }, 'b1,b2'],
-  ['b', { start: 'b2', reversed: true }, 'b2,b1,a1'],
+  ['b', { start: 'b2', reversed: true }, 'b2,b1'],
   ['a', { prefix: 'a' }, 'a1'],
-  ['a', {}, 'a1,b1,b2'],
+  ['a', {}, 'a1'],
   ['c', { prefix: 'c' }, 'c1'],
   ['d', { prefix: 'd' }, 'd1'],
-  // The regions are [, b3), [b3, d) and [d, ). A bound that the scan names must lie in its region.
+] as const;
+/**
+ * Transactions on the region of each row. The regions are [, b3), [b3, d) and [d, ). A bound that the
+ * scan names must lie in its region.
+ */
+const REGION_SCANS = [
+  ['a', {}, 'a1,b1,b2'],
   ['a', { prefix: 'c' }, REFUSED],
   ['c', { prefix: 'a' }, REFUSED],
   ['c', { prefix: 'd', reversed: true }, REFUSED],
@@ -45,7 +51,7 @@ const SCANS = [
   ['c', { start: 'b4' }, 'b4,c1'],
   ['c', { stop: 'b4' }, 'b3'],
   ['c', { prefix: 'a', limit: 0 }, ''],
-  ['c', { start: 'z', stop: 'y' }, ''],
+  ['c', { start: 'z', stop: 'z' }, ''],
   ['d', { prefix: Buffer.of(0xff) }, ''],
 ] as const;
 
@@ -57,12 +63,18 @@ async function splitTable(way) {
   return db;
 }
 
+async function regionOf(db, table: string, row: string | Uint8Array) {
+  const starts = ({ startKey }) => Buffer.compare(startKey, Buffer.from(row)) <= 0;
+  return { region: (await db.regions(table)).findLast(starts).encodedName };
+}
+
 test.each(WAYS)('a region ends inside the prefix, on %s', async (way) => {
   const db = await splitTable(way);
   for (const table of [db.table('t'), typedTable(db.table('t'), COLUMNS)]) {
-    for (const [prefix, options, expected] of SCANS) {
+    for (const [i, [prefix, options, expected]] of [...SCANS, ...REGION_SCANS].entries()) {
+      const target = i < SCANS.length ? prefix : await regionOf(db, 't', prefix);
       const found = await table
-        .transact(prefix, (tx) => tx.scan(options))
+        .transact(target, (tx) => tx.scan(options))
         .then(
           ({ value }) => value.map((one) => one.rowText ?? one.row).join(),
           (error) => error.code,
@@ -85,8 +97,8 @@ test.each(WAYS)('typed scans, counts and pages name bounds too, on %s', async (w
   for (const prefix of ['acme', 'blocked', 'zenith'])
     for (const id of [0, 1, 2]) await table.put([prefix, id], { name: prefix });
   await table.raw.put(key.encode(['acme', -1]), { 'd:other': 'no record' });
-  const run = (prefix, work) =>
-    table.transact([prefix], work).then(
+  const run = async (prefix, work) =>
+    table.transact(await regionOf(db, 'bank', key.prefix([prefix])), work).then(
       ({ value }) => value.length ?? value.records?.length ?? value,
       (error) => error.code,
     );
@@ -116,7 +128,7 @@ test('a typed scan may stop before the first part with which the next region beg
   for (const prefix of ['b', 'c']) await table.put([prefix, 1], { name: prefix });
   // DelimitedKeyPrefixRegionSplitPolicy cuts a key before its delimiter.
   await db.admin.split('bank', key.prefix(['c']).subarray(0, -1));
-  const { value } = await table.transact(['b'], (tx) =>
+  const { value } = await table.transact([], (tx) =>
     Promise.all([
       tx.count({ start: ['b'], stop: ['c'] }),
       tx.count({ start: ['c'], startInclusive: false, reversed: true }),

@@ -183,6 +183,7 @@ test("a batch of expiring records keeps its order under another declaration's un
   await declare(OPTIONAL, { indexes: { byNote: { on: ['note'], unique: true } } });
   const outcomes = await older.batch(
     ['ax', 'ay', 'bx', 'cy'].map(([put, note]) => ({ put, values: { note } })),
+    { throwOnError: false },
   );
   expect(outcomes.map(({ ok }) => ok)).toEqual([true, true, true, false]);
 });

@@ -70,31 +70,20 @@ describe.each(['open', 'shared', 'connect', 'native'] as const)('%s', (way) => {
     expect(await unreadable(calls)).toEqual([]);
   });
 
-  test('regions, and warnings', async () => {
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-    onTestFinished(() => warn.mockRestore());
+  test('regions', async () => {
     const { t, store } = await setUp();
-    await t.transact(['bob'], (tx) => tx.get(ZED));
-    await expect
-      .poll(() => warn.mock.calls[0]?.[0])
-      .toContain('prefix [bob] of table accounts uses row [zed, 2]');
-    await t.transact(
-      { prefix: ['ann'], region: (await store.regions('accounts'))[0].encodedName },
-      async () => 1,
-    );
-    expect(warn.mock.calls.at(-1)[1].detail).toContain('table accounts');
     await store.admin.split('accounts', key.encode(ZED));
     const region = '(from the start up to [zed])';
     const calls = [
       [() => t.mutateRows([{ delete: BOB }, { delete: ZED }]), region, '[zed, 2]'],
-      [() => t.transact(['bob'], (tx) => tx.put(ZED, ONE)), region, '[zed, 2]'],
+      [() => t.transact([], (tx) => tx.put(ZED, ONE)), region, '[zed, 2]'],
     ];
-    const scan = () => t.transact(['bob'], (tx) => tx.count({ start: BOB, stop: ZED }));
+    const scan = () => t.transact([], (tx) => tx.count({ start: BOB, stop: ZED }));
     if (way === 'native') calls.push([scan, 'not available']);
     else
       calls.push(
         [scan, region, '[zed, 2]'],
-        [() => t.transact(['bob'], (tx) => tx.get(ZED)), region, '[zed, 2]'],
+        [() => t.transact([], (tx) => tx.get(ZED)), region, '[zed, 2]'],
       );
     expect(await unreadable(calls)).toEqual([]);
   });

@@ -138,15 +138,18 @@ test('a handle from before a field and a map renews them too, and later declarat
 
 test('a batch takes unique values in its order', async () => {
   const table = await (await start()).declare(UNIQUE);
-  const outcomes = await table.batch([
-    { put: 'a', values: WHOLE },
-    { put: 'b', values: WHOLE },
-    { update: 'a', values: { user: 'bo' } },
-    { put: 'c', values: WHOLE, options: { ts: 1 } },
-    { put: 'c', values: WHOLE },
-    { update: 'b', values: WHOLE },
-    { get: 'c' },
-  ]);
+  const outcomes = await table.batch(
+    [
+      { put: 'a', values: WHOLE },
+      { put: 'b', values: WHOLE },
+      { update: 'a', values: { user: 'bo' } },
+      { put: 'c', values: WHOLE, options: { ts: 1 } },
+      { put: 'c', values: WHOLE },
+      { update: 'b', values: WHOLE },
+      { get: 'c' },
+    ],
+    { throwOnError: false },
+  );
   expect(outcomes.map((one) => one.error?.code ?? one.values)).toEqual([
     null,
     'DuplicateValueException',

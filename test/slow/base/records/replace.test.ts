@@ -1,7 +1,6 @@
 /** `replace` under a clock that stands still, across restarts and in the change feed. */
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { SILENT } from '../../../../src/core/engine/index.ts';
 import { rowEventsOf } from '../../../../src/core/feed/row_events.ts';
 import { deleteRange } from '../../../../src/base/front/index.ts';
 import {
@@ -113,21 +112,17 @@ test.each([
 });
 
 test.each(['mutateRow', 'mutateRows'])(
-  '%s logs one warning for a put that its delete hides',
+  '%s refuses a put that its delete would hide',
   async (way) => {
-    const warn = vi.fn();
-    await using db = await open(undefined, { logger: { ...SILENT, warn } });
+    await using db = await open();
     const table = await tableIn(db);
     const write = (...list) =>
       way === 'mutateRows' ? table.mutateRows(list) : table.mutateRow('r', list);
     const put = { put: 'r', values: A };
     await write(put, { delete: 'r' });
     for (const spec of [{ ts: 1 }, { columns: ['f:b'] }]) await write({ delete: 'r', spec }, put);
-    expect(warn).not.toHaveBeenCalled();
-    for (const spec of [{ columns: ['f:a'] }, {}]) {
-      await write({ delete: 'r', spec }, put);
-      expect(warn.mock.calls).toEqual([[{ table: 't' }, expect.stringContaining('replace(')]]);
-    }
+    for (const spec of [{ columns: ['f:a'] }, {}])
+      await expect(write({ delete: 'r', spec }, put)).rejects.toThrow('replace(');
     await expect(table.mutateRow('r', [{ replace: 'r', values: A }])).rejects.toThrow(
       'use transact',
     );

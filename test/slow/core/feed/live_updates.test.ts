@@ -20,7 +20,7 @@ async function setUp({ admin }) {
 }
 
 test.each(['embedded', 'connected'])('%s: a table and a prefix select the rows', async (way) => {
-  await using store = await open(undefined, { oracle });
+  await using store = await open(undefined, { inMemory: true, oracle });
   await using server = await startServer({ connection: store });
   await using client = await connect(`hbase+rpc://${server.addresses.rpc}`);
   const db = way === 'embedded' ? store : client;
@@ -31,7 +31,8 @@ test.each(['embedded', 'connected'])('%s: a table and a prefix select the rows',
   const commits = await commitsOf(db.changes({ table: 't', prefix: 'a/' }));
   expect(commits.map(({ cells, before }) => [rowsOf(cells), before])).toEqual([[['a/1'], []]]);
   expect(() => db.changes({ prefix: ['a'] })).toThrow('prefix');
-  expect(await commitsOf(db.changes({ table: null, prefix: null }))).toHaveLength(3);
+  expect(() => db.changes({ prefix: null })).toThrow('prefix is null');
+  expect(await commitsOf(db.changes({ table: null, prefix: '' }))).toHaveLength(3);
   expect(store.status().data).toBe(null);
 });
 
@@ -57,7 +58,7 @@ test('a commit in pieces ends with a last piece if it had any row of the prefix'
 });
 
 test('a store in memory gives up old changes, even if a reader has stalled', async () => {
-  await using db = await open(undefined, { oracle });
+  await using db = await open(undefined, { inMemory: true, oracle });
   await db.admin.createTable({ name: 't', families: ['f'] });
   const from = await db.table('t').put('r', values);
   const stalled = db.changes({ from, follow: true });

@@ -91,7 +91,7 @@ describe('a prepare refuses', () => {
   test('a record whose stored value is far ahead, and waits for one that is near', async () => {
     await using s = await setUp({ indexes: {} });
     const nowMs = s.machine.env.clock.nowMs();
-    await s.table.put('far', { n: 1 }, { ts: nowMs + 3_600_000 });
+    await s.table.raw.put('far', { 'd:n': int.encode(1) }, { ts: nowMs + 3_600_000 });
     await s.table.put('near', { n: 1 }, { ts: nowMs + 300 });
     const table = await s.declare({ indexes });
     await expect((await s.load('x', [put('far', 'bo', 2)])).prepare()).rejects.toThrow('ahead');

@@ -124,7 +124,11 @@ describe('time-outs', () => {
 
   test('more than so many are forgotten, the oldest first, and thousands at once', async () => {
     const options = { transactions: { label_num_threshold: 100 } };
-    const connection = await openEmbedded(undefined, { env: memoryEnv(), ...options });
+    const connection = await openEmbedded(undefined, {
+      inMemory: true,
+      env: memoryEnv(),
+      ...options,
+    });
     const { transactions } = connection;
     const { expiry, metrics } = transactions;
     const end = (label: string): Promise<unknown> =>

@@ -75,7 +75,11 @@ afterEach(async () => {
 });
 
 async function start(options: StoreOptions = {}): Promise<StoreConnection> {
-  const connection = await openEmbedded(undefined, { env: memoryEnv(), ...options });
+  const connection = await openEmbedded(undefined, {
+    inMemory: true,
+    env: memoryEnv(),
+    ...options,
+  });
   closers.push(() => connection.close());
   await connection.admin.createTable({ name: 't', families: ['f'] });
   return connection;

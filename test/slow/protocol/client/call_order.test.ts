@@ -82,10 +82,13 @@ test.each([
     expect((await table.get('a')).int64('f:q')).toBe(7n);
     await table.put('a', { 'f:q': old });
     proxy.loseNextResponse();
-    const outcomes = await table.batch([
-      { increment: 'a', amounts: { [column]: 1 } },
-      { put: 'a', values: { 'f:q': 8n } },
-    ]);
+    const outcomes = await table.batch(
+      [
+        { increment: 'a', amounts: { [column]: 1 } },
+        { put: 'a', values: { 'f:q': 8n } },
+      ],
+      { throwOnError: false },
+    );
     expect(outcomes.map(({ error }) => error?.code ?? 'done')).toEqual([outcome, 'done']);
     expect((await table.get('a')).int64('f:q')).toBe(8n);
   },

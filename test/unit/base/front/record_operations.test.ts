@@ -2,7 +2,6 @@
 import { expect, test, vi } from 'vitest';
 import { codecs, declareTable, required } from '../../../../src/index.ts';
 import { outcomeOf, reach } from '../../../support/ways.ts';
-import { expectMistakes } from '../../../support/mistakes.ts';
 
 const NOT_FOUND = 'RecordNotFoundException';
 const FIELDS = { name: required(codecs.text), note: codecs.text, hits: codecs.long };
@@ -15,7 +14,7 @@ test.each(['open', 'connect'])('an update needs its record at its turn, on %s', 
   await users.raw.put('leftover', { 'd:note': 'x' });
   const removals = [
     (own) => own.delete('ada'),
-    (own) => own.replace('ada', {}),
+    (own, tx) => tx.table('users').replace('ada', {}),
     (own, tx) => tx.table('users').delete('ada', { columns: ['d:name'] }),
   ];
   for (const remove of removals) {
@@ -38,11 +37,10 @@ test.each(['open', 'connect'])('an update needs its record at its turn, on %s', 
 });
 
 test('a put that the table cannot take throws at its call', async () => {
-  expectMistakes('CELLAR_OUTSIDE_PREFIX');
   const db = await reach('open');
   const users = await declare(db);
   await db.admin.split('users', 'm');
-  await users.transact('a', async (tx) => {
+  await users.transact('', async (tx) => {
     expect(() => tx.put('z', { name: 'Zoe' })).toThrow('out of range');
     expect(() => tx.put('a', { name: 'é'.repeat(6_000_000) })).toThrow('exceeds limit');
     const row = Buffer.from('b');
@@ -66,14 +64,13 @@ test("a spy on the transaction's table sees the typed calls", async () => {
 });
 
 test('a write wins over a cell of a file that is ahead of the clock, if it has read that', async () => {
-  expectMistakes('CELLAR_OUTSIDE_PREFIX');
   const db = await reach('open');
   const users = await declare(db);
   const ts = Date.now() + 3_600_000;
   await users.raw.put('ada', { 'd:name': 'Ada', 'd:hits': 1n }, { ts });
   await users.raw.put('bob', { 'd:name': 'Bob', 'd:hits': 1n }, { ts });
   await db.admin.flush('users');
-  await users.transact('ada', async (tx) => {
+  await users.transact('', async (tx) => {
     await tx.get('ada');
     await tx.update('ada', { name: 'Ada L.' });
     await tx.increment('bob', { hits: 2 });

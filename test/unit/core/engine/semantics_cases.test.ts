@@ -21,7 +21,7 @@ import type {
   Table,
   Value,
 } from '../../../../src/base/model/index.ts';
-import { expectMistakes } from '../../../support/mistakes.ts';
+import { Mistakes, reportingTo } from '../../../../src/base/model/index.ts';
 
 const NOW = 1_700_000_000_000;
 const LINES: readonly string[] = readFileSync(
@@ -295,8 +295,9 @@ describe('increments, appends and conditions', () => {
   });
 
   cases(130, 133, 'marker and put of one mutation; conditions by filter', async () => {
-    expectMistakes('CELLAR_HIDDEN_PUT');
     await make();
+    // Only a client's call may hide its own put.
+    reportingTo(Mistakes.IGNORED, table);
     await run(
       table.mutateRow('r', [
         { put: 'r', values: { 'f:q': 'v' }, options: { ts: 5 } },

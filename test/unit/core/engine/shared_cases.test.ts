@@ -271,7 +271,7 @@ describe('conditions, counters, row mutations', () => {
     expect(result!.text('f:c')).toBe('y');
     const text = await refusal(() =>
       table.mutateRow('r', [
-        { put: 'r', values: { 'f:a': 'z' } },
+        { put: 'r', values: { 'f:b': 'z' } },
         { append: 'r', values: { 'f:c': 'z' } },
         { increment: 'r', amounts: { 'f:a': 1n } },
       ]),

@@ -97,7 +97,7 @@ describe('all knobs', () => {
   });
 
   test('change while the store is open, or say that they do not', async () => {
-    const connection = await openEmbedded(undefined, { env: memoryEnv() });
+    const connection = await openEmbedded(undefined, { inMemory: true, env: memoryEnv() });
     for (const knob of KNOBS) {
       const value = valueOf(knob, 1);
       const shown = (): Value => connection.knobs().find(({ name }) => name === knob.name)!.value;
@@ -283,7 +283,7 @@ describe('changed while the store is open, it counts at once', () => {
 
   test.each(Object.keys(EFFECTS))('%s', async (name) => {
     const { value, seen, before, after } = EFFECTS[name]!;
-    const connection = await openEmbedded(undefined, { env: memoryEnv() });
+    const connection = await openEmbedded(undefined, { inMemory: true, env: memoryEnv() });
     await connection.admin.createTable({ name: 't', families: ['f'] });
     expect(await seen(connection, 'first')).toEqual(before);
     await connection.setKnob(name, value);

@@ -4,7 +4,6 @@ import { connect } from '../../../../src/protocol/client/index.ts';
 import type { ConnectOptions } from '../../../../src/protocol/client/index.ts';
 import { TransactionException, startServer } from '../../../../src/index.ts';
 import { proxiedServer } from '../../../support/proxy.ts';
-import { expectMistakes } from '../../../support/mistakes.ts';
 
 async function connectToCellar(url: string, options?: ConnectOptions) {
   const db = await connect(url, options);
@@ -62,16 +61,15 @@ test('transactions over tables and in two phases, and the feed', async () => {
 });
 
 test('a transaction commits nothing after a bad write or a lost connection', async () => {
-  expectMistakes('CELLAR_OUTSIDE_PREFIX');
   await using proxy = await proxiedServer();
   await using db = await connectToCellar(proxy.url);
   const table = db.table('t');
-  const bad = table.transact('a', async (tx) => {
+  const bad = table.transact('', async (tx) => {
     tx.put('a', { 'f:a': '1' });
     tx.put('b', { 'nope:a': '1' });
   });
   await expect(bad).rejects.toMatchObject({ code: 'NoSuchColumnFamilyException' });
-  const lost = table.transact('a', async (tx) => {
+  const lost = table.transact('', async (tx) => {
     tx.put('a', { 'f:a': '1' });
     // The first read travels with the begin, which is repeated.
     await tx.get('b');

@@ -5,7 +5,6 @@ import { connect, parseClusterUrl } from '../../../../src/protocol/client/index.
 import { throttleMs } from '../../../../src/protocol/client/rpc/session.ts';
 import { startServer } from '../../../../src/index.ts';
 import { listen, proxiedServer } from '../../../support/proxy.ts';
-import { expectMistakes } from '../../../support/mistakes.ts';
 
 const failsWith = (work: Promise<unknown>, code: string, text = /./) =>
   expect(work).rejects.toMatchObject({ code, message: expect.stringMatching(text) });
@@ -118,7 +117,6 @@ describe.each([{ native: true }, { native: false }])('native: $native', (options
 });
 
 test('what HBase cannot do is refused with one error', async () => {
-  expectMistakes('CELLAR_OUTSIDE_PREFIX');
   await using proxy = await proxiedServer();
   await using db = await connect(proxy.url, { native: true });
   const table = db.table('t');
@@ -130,8 +128,8 @@ test('what HBase cannot do is refused with one error', async () => {
     // @ts-expect-error As above.
     () => table.put('a', { 'f:a': '' }, { nonce: { group: 1n, nonce: 1n } }),
     // @ts-expect-error As above.
-    () => table.transact('a', (tx) => tx.scan()),
-    () => table.transact('a', async (tx) => tx.put('b', { 'f:a': String(await tx.exists('a')) })),
+    () => table.transact('', (tx) => tx.scan()),
+    () => table.transact('', async (tx) => tx.put('b', { 'f:a': String(await tx.exists('a')) })),
     () => table.count({ filter: () => ({}) as never }),
   ];
   for (const refusal of refusals) await failsWith(refusal(), 'UnsupportedOperationException');

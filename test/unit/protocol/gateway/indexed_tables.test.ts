@@ -38,7 +38,9 @@ test.each([
   const puts = [{ 1: 'b', 2: [{ 1: 'd', 2: column.slice(2), 3: 'taken' }] }];
   await expect(s.two.call('putMultiple', 'users', puts)).rejects.toMatchObject(final);
   await using db = await connect(`hbase+rpc://${s.server.addresses.rpc}`, { native: true });
-  const [{ error }] = await db.table('users').batch([{ put: 'b', values: { [column]: 'taken' } }]);
+  const [{ error }] = await db
+    .table('users')
+    .batch([{ put: 'b', values: { [column]: 'taken' } }], { throwOnError: false });
   expect(error.code).toBe('DoNotRetryIOException');
   expect(await s.users.count()).toBe(1);
 });

@@ -78,7 +78,7 @@ test('a repeated increment gets its result although its history has expired', as
 });
 
 test('a repeated increment of the embedded API also gets its result without that history', async () => {
-  await using store = await openEmbedded(undefined, { historyRetentionMs: 0 });
+  await using store = await openEmbedded(undefined, { inMemory: true, historyRetentionMs: 0 });
   await store.admin.createTable({ name: 't', families: ['f'] });
   const table = store.table('t');
   const options = { nonce: { group: 1n, nonce: 7n } };

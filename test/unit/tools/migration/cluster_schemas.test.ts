@@ -9,7 +9,7 @@ const LENIENT = { tableDefaults: { 'hbase.table.sanity.checks': 'false' } };
 const tiny = (name) => ({ name, BLOCKSIZE: 100 });
 
 test('the client sends a schema that only its server takes', async () => {
-  await using connection = await open(undefined, LENIENT);
+  await using connection = await open(undefined, { ...LENIENT, inMemory: true });
   await using server = await startServer({ connection });
   await using db = await connect(`hbase+rpc://${server.addresses.rpc}`, { native: true });
   await db.admin.createTable({ name: 't', families: [tiny('f')] });

@@ -12,6 +12,7 @@ const rowOf = (index: number): string => `r${String(index).padStart(2, '0')}`;
 
 async function openStore(): Promise<StoreConnection> {
   const store = await openEmbedded(undefined, {
+    inMemory: true,
     memstoreBytes: 4 * MEBIBYTE,
     historyRetentionMs: 0,
   });

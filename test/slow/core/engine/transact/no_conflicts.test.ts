@@ -36,7 +36,7 @@ async function payAtOnce(db, kind) {
     Array.from({ length: COUNT }, (_, i) =>
       i % 2 === 0
         ? db.transact((tx) => pay(table.within(tx), i))
-        : table.transact('fees', (tx) => pay(tx, i)),
+        : table.transact('', (tx) => pay(tx, i)),
     ),
   );
   expect(results.map(({ value, attempts }) => [value, attempts])).toEqual(

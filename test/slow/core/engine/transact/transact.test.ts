@@ -69,10 +69,10 @@ describe('transact', () => {
     });
   });
 
-  test('is of one region: named by a prefix, a row or the region; other rows are refused by name', async () => {
+  test('is of one region; other rows are refused by name', async () => {
     await run(2, async (connection, table) => {
       let works = 0;
-      const crossing = table.transact('a', async (tx) => {
+      const crossing = table.transact('', async (tx) => {
         works++;
         tx.put('b', { 'f:q': '1' });
         tx.put('zoo', { 'f:q': '1' });
@@ -109,7 +109,7 @@ describe('transact', () => {
       ];
       for (const [read, meddle] of meddlers) {
         let works = 0;
-        const { attempts } = await table.transact('a1', async (tx) => {
+        const { attempts } = await table.transact('', async (tx) => {
           await read(tx);
           if (works++ === 0) await meddle();
           tx.put('a1', { 'f:done': String(works) });
@@ -117,7 +117,7 @@ describe('transact', () => {
         expect([attempts, works]).toEqual([2, 2]);
       }
       // What was not read may change.
-      const { attempts } = await table.transact('a1', async (tx) => {
+      const { attempts } = await table.transact('', async (tx) => {
         await tx.get('a1');
         await table.put('a0', { 'f:q': '1' });
         await connection.admin.split('t', 'a2');

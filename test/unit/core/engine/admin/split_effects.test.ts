@@ -12,7 +12,7 @@ async function createWith3Megabytes(db, spec) {
 }
 
 test('a file that two regions, a snapshot and a clone share counts once, and whole', async () => {
-  await using db = await openEmbedded(undefined, { autoCompact: false });
+  await using db = await openEmbedded(undefined, { inMemory: true, autoCompact: false });
   await createWith3Megabytes(db, { name: 't' });
   await db.admin.split('t', 'r250');
   await db.admin.snapshot('s', 't');
@@ -28,7 +28,7 @@ test('a file that two regions, a snapshot and a clone share counts once, and who
 test.each(['KeyPrefixRegionSplitPolicy', 'DelimitedKeyPrefixRegionSplitPolicy'])(
   '%s without its setting fails neither a flush nor the split of another table',
   async (SPLIT_POLICY) => {
-    await using db = await openEmbedded(undefined, { autoCompact: false });
+    await using db = await openEmbedded(undefined, { inMemory: true, autoCompact: false });
     const MAX_FILESIZE = '2097152';
     await createWith3Megabytes(db, { name: 'odd', MAX_FILESIZE, SPLIT_POLICY });
     const plain = { name: 'plain', MAX_FILESIZE, SPLIT_POLICY: 'ConstantSizeRegionSplitPolicy' };

@@ -175,7 +175,7 @@ describe('a policy in CONFIGURATION', () => {
   ])('%s', async (_name, policy, more, splitKey, warningCount) => {
     const warnings: string[] = [];
     const logger = { ...SILENT, warn: (_fields, message) => void warnings.push(message) };
-    await using db = await openEmbedded(undefined, { logger });
+    await using db = await openEmbedded(undefined, { inMemory: true, logger });
     const CONFIGURATION = { [KEY]: policy, ...more };
     await db.admin.createTable({ name: 't', families: ['f'], CONFIGURATION });
     await db.admin.split('t', 'acme/7');

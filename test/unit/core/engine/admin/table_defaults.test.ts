@@ -28,7 +28,10 @@ test('a limit holds for old, altered and truncated tables, and only while it is 
 });
 
 test("a small limit does not bind the store's own tables", async () => {
-  await using db = await openEmbedded(undefined, { tableDefaults: { [CELL]: '50' } });
+  await using db = await openEmbedded(undefined, {
+    inMemory: true,
+    tableDefaults: { [CELL]: '50' },
+  });
   await db.admin.createTable({ name: 't', families: ['f'] });
   const txn = db.transaction({ label: 'x'.repeat(100) });
   await txn.begin();
@@ -39,7 +42,10 @@ test("a small limit does not bind the store's own tables", async () => {
 });
 
 test('sanity checks are off for every change, unless the table turns them on', async () => {
-  await using db = await openEmbedded(undefined, { tableDefaults: { [SANITY]: 'false' } });
+  await using db = await openEmbedded(undefined, {
+    inMemory: true,
+    tableDefaults: { [SANITY]: 'false' },
+  });
   const small = { name: 't', families: ['f'], MEMSTORE_FLUSHSIZE: 4096 };
   await db.admin.createTable(small);
   await db.admin.addFamily('t', { name: 'g', BLOCKSIZE: 10 });
@@ -54,7 +60,7 @@ test('the split policy and the region size decide on splits', async () => {
     'hbase.regionserver.region.split.policy': 'DisabledRegionSplitPolicy',
     'hbase.hregion.max.filesize': '10000',
   };
-  await using db = await openEmbedded(undefined, { tableDefaults });
+  await using db = await openEmbedded(undefined, { inMemory: true, tableDefaults });
   const families = [{ name: 'f', BLOCKSIZE: 1024 }];
   await db.admin.createTable({ name: 'whole', families });
   await db.admin.createTable({
@@ -85,7 +91,7 @@ test.each([
 test.each(['org.example.Observer', 'hdfs:///a.jar|org.example.Observer|1001|a=1'])(
   'the coprocessor %s can be refused',
   async (coprocessor) => {
-    await using db = await openEmbedded(undefined, { acceptCoprocessors: false });
+    await using db = await openEmbedded(undefined, { inMemory: true, acceptCoprocessors: false });
     const table = { name: 't', families: ['f'], METADATA: { COPROCESSOR$1: coprocessor } };
     const refusal = 'the coprocessor org.example.Observer, which';
     await expect(db.admin.createTable(table)).rejects.toThrow(refusal);

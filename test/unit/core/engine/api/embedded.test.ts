@@ -6,6 +6,7 @@ import fsExtra from 'fs-extra';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { openEngine } from '../../../../../src/core/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../../src/core/engine/index.ts';
+import { Mistakes, reportingTo } from '../../../../../src/base/model/index.ts';
 
 let folder: string;
 let connection: EmbeddedConnection;
@@ -117,19 +118,24 @@ describe.each([{ where: 'in memory' }, { where: 'on a folder' }])('$where', ({ w
   test('a batch answers for each operation', async () => {
     const outcomes = await connection
       .table('t')
-      .batch([
-        { put: 'a', values: { 'f:x': '1' } },
-        { put: 'b', values: { 'nope:x': '1' } },
-        { get: 'a' },
-        { increment: 'a', amounts: { 'f:n': 3n } },
-      ]);
+      .batch(
+        [
+          { put: 'a', values: { 'f:x': '1' } },
+          { put: 'b', values: { 'nope:x': '1' } },
+          { get: 'a' },
+          { increment: 'a', amounts: { 'f:n': 3n } },
+        ],
+        { throwOnError: false },
+      );
     expect(outcomes.map(({ ok }) => ok)).toEqual([true, false, true, true]);
     expect(outcomes[1]).toMatchObject({ error: { code: 'NoSuchColumnFamilyException' } });
     expect(outcomes[2]).toMatchObject({ result: { size: 1 } });
   });
 
   test('a row mutation answers its increments and appends in their order, replaced cells too', async () => {
-    const { result } = await connection.table('t').mutateRow('m', [
+    // Only a client's call may put a column that it appends to.
+    const table = reportingTo(Mistakes.IGNORED, connection.table('t'));
+    const { result } = await table.mutateRow('m', [
       { append: 'm', values: { 'f:b': '2', 'f:a': '1' } },
       { append: 'm', values: { 'f:ab': '3' } },
       { put: 'm', values: { 'f:a': 'later' } },

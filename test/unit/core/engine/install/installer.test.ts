@@ -170,7 +170,9 @@ describe('install', () => {
 describe('invariants', () => {
   test.each(['/data', undefined])('a gap between regions stops all writes: in %s', async (dir) => {
     const env = simEnv({ seed: 1 });
-    const store = await env.drive(openEmbedded(dir, { ...SMALL, env }));
+    const store = await env.drive(
+      openEmbedded(dir, { ...SMALL, env, inMemory: dir === undefined }),
+    );
     await env.drive(store.admin.createTable({ name: 't', families: ['f'], SPLITS: ['g', 'm'] }));
     const table = store.engine.catalog.get('t');
     const plan = () => ({ edits: [remove('region', table.regions[1]!.id)] });

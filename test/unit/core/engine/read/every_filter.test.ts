@@ -59,7 +59,6 @@ import type {
   ScanOptions,
   Table,
 } from '../../../../../src/base/model/index.ts';
-import { expectMistakes } from '../../../../support/mistakes.ts';
 
 let store: EmbeddedConnection;
 let table: Table;
@@ -305,9 +304,6 @@ async function foreignError(work: () => Promise<unknown>): Promise<string | null
 
 describe('broken', () => {
   test.each(FILTERS.map(([spec]) => [spec.type, spec] as const))('%s', async (_, spec) => {
-    // A connection warns only of its first list without filters.
-    if (spec === FILTERS.find(([{ type }]) => type === 'FilterList')![0])
-      expectMistakes('CELLAR_EMPTY_SELECTOR');
     const faults: string[] = [];
     for (const [name, filter] of broken(spec)) {
       const input = { filter: filter as FilterInput };

@@ -119,12 +119,15 @@ test('in a batch each sees what those before it wrote, and fails alone', async (
     condition: { column: 'f:a', value: text },
     action: { put: 'r', values: { 'f:a': next }, options: { ts: 200 } },
   });
-  const outcomes = await table.checkAndMutateAll([
-    check('x', 'y'),
-    check('x', 'z'),
-    { ...check('y', 'z'), action: { put: 'r', values: { 'none:a': 'v' } } },
-    check('y', 'w'),
-  ]);
+  const outcomes = await table.checkAndMutateAll(
+    [
+      check('x', 'y'),
+      check('x', 'z'),
+      { ...check('y', 'z'), action: { put: 'r', values: { 'none:a': 'v' } } },
+      check('y', 'w'),
+    ],
+    { throwOnError: false },
+  );
   expect(outcomes.map((one) => (one.ok ? one.processed : one.error.name))).toEqual([
     true,
     false,

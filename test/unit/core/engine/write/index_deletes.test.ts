@@ -39,7 +39,9 @@ test.each([
   await s.db.admin.flush('t');
   await s.db.admin.compact('t', { major: true });
   await s.expectSerial(left);
-  const [twin] = await s.raw.batch([{ put: 'b', values: { 'd:serial': 'new' } }]);
+  const [twin] = await s.raw.batch([{ put: 'b', values: { 'd:serial': 'new' } }], {
+    throwOnError: false,
+  });
   expect(twin.ok).toBe(left === undefined);
 });
 

@@ -27,7 +27,9 @@ test.each([
 });
 
 test('a store in memory refuses the option', async () => {
-  await expect(openEmbedded(undefined, { backup: { to: '/b' } })).rejects.toThrow('in memory');
+  await expect(openEmbedded(undefined, { inMemory: true, backup: { to: '/b' } })).rejects.toThrow(
+    'in memory',
+  );
 });
 
 test('a store opens although its target fails, and warns without a logger', async () => {
