@@ -10,12 +10,13 @@ const V8_FLAGS = [
   ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=500000'] : []),
 ];
 
-/** Hides the test runner from the library, which then loads as it does in production. */
-const AS_IN_PRODUCTION =
-  process.env['CELLAR_TEST_CHECKS'] === 'off' ? { VITEST: '', NODE_ENV: 'production' } : {};
+/** Hides the test runner and `cellardb/testing` from the library, which then loads as in production. */
+const IS_AS_IN_PRODUCTION = process.env['CELLAR_TEST_CHECKS'] === 'off';
+const WITHOUT_MARK = [{ find: /\/testing\/index\.ts$/, replacement: '/testing/exports.ts' }];
 
 export default defineConfig({
   plugins: [bindImports()],
+  resolve: { alias: IS_AS_IN_PRODUCTION ? WITHOUT_MARK : [] },
   test: {
     // The folders in test/ are the tiers of docs/contributing.md; `--dir` selects one.
     include: ['**/*.test.ts'],
@@ -27,15 +28,15 @@ export default defineConfig({
     env: {
       NODE_EXTRA_CA_CERTS: '',
       CELLAR_NPM_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '',
-      ...AS_IN_PRODUCTION,
+      ...(IS_AS_IN_PRODUCTION && { VITEST: '', NODE_ENV: 'production' }),
     },
     setupFiles: ['test/support/setup.ts'],
     // The test files of a worker share their modules and compiled code, so `vi.mock` is unreliable.
     isolate: false,
     // By default one core is left for the watcher, which is half of a small machine.
     maxWorkers: '100%',
-    // Each run would otherwise transform all of src again.
-    experimental: { fsModuleCache: true },
+    // Each run would otherwise transform all of src again. The cache holds resolved imports.
+    experimental: { fsModuleCache: !IS_AS_IN_PRODUCTION },
     testTimeout: 60_000,
     hookTimeout: 60_000,
   },

@@ -20,7 +20,8 @@ export function writeBundledEntries(dist) {
   for (const name of ['library', 'testing']) {
     // Node would take `...require()` for a re-export, and parse core.cjs twice as well.
     const text = `const loader = require('./loader.cjs');\nmodule.exports = { ...loader.loadCore().${name} };`;
-    write(dist, `${name}.cjs`, name === 'testing' ? `${text}\nloader.keepCode();` : text);
+    const forTests = 'loader.loadCore().markUnderTest();\nloader.keepCode();';
+    write(dist, `${name}.cjs`, name === 'testing' ? `${text}\n${forTests}` : text);
   }
   const require = createRequire(path.join(dist, 'bundle', 'core.cjs'));
   for (const [name, module] of Object.entries(ENTRIES)) {

@@ -8,11 +8,6 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Timers } from './env.ts';
 import { systemTimers } from './real/timers.ts';
 
-/** Whether the process runs tests: by convention, or under Vitest, Jest or `node:test`. */
-export const IS_UNDER_TEST: boolean =
-  process.env['NODE_ENV'] === 'test' ||
-  ['VITEST', 'JEST_WORKER_ID', 'NODE_TEST_CONTEXT'].some((name) => Boolean(process.env[name]));
-
 const REAL_TIMERS: Pick<Timers, 'soon'> = { soon: (task) => void systemTimers.setImmediate(task) };
 
 /** A value that code inherits from its caller, between `open` and the matching `close`. */

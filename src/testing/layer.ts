@@ -49,7 +49,7 @@ export class Layer {
     }
   }
 
-  /** Runs `setUp` on the state of the outer layer. Throws what it throws, and under `strict`. */
+  /** Runs `setUp` on the state of the outer layer. Throws what it throws, and for a mistake. */
   open(setUp: () => Promise<void>): Promise<void> {
     const { layers, checks, mutex } = this.#stack;
     return mutex.run(async () => {
@@ -83,7 +83,7 @@ export class Layer {
     this.#stack.checks.accept();
   }
 
-  /** Resets the store for a test. Throws IllegalArgumentException for a mistake under `strict`. */
+  /** Resets the store for a test. Throws IllegalArgumentException for a mistake. */
   async beginTest(test: RunnerTest): Promise<void> {
     const { layers, checks, mutex } = this.#stack;
     // The outermost hook runs first. A later reset would drop what an outer `beforeEach` writes.

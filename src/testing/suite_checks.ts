@@ -1,5 +1,5 @@
 /** Reports the probable mistakes of a test suite: concurrent tests, and a seed outside `setUp`. */
-import { mistakesOf } from '../base/model/index.ts';
+import { mistakeError, mistakesOf } from '../base/model/index.ts';
 import type { MistakeSubject } from '../base/model/index.ts';
 import type { RewindableStore } from './rewindable_store.ts';
 import type { RunnerTest } from './runner.ts';
@@ -40,14 +40,14 @@ export class SuiteChecks {
     return this.#accepted === null ? [] : [...this.#db.changedKnobs];
   }
 
-  /** Follows a test until its end. Under `strict`, throws if it overlaps any but its parents. */
+  /** Follows a test until its end. Throws if it overlaps any but its parents. */
   begin(test: RunnerTest): void {
     for (const other of this.#running) {
       // A runner may skip the hooks after a test that has timed out.
       if (other.path === null || other.context?.signal?.aborted) this.#running.delete(other);
       else if (other.context !== test.context && !startsWith(parentsOf(test), other.path)) {
         const text = "Tests of one fixture run concurrently, so each reset erases the others' rows";
-        mistakesOf(this.#db).report('CELLAR_CONCURRENT_TESTS', text);
+        throw mistakeError('CELLAR_CONCURRENT_TESTS', text);
       }
     }
     this.#running.add(test);
@@ -65,8 +65,7 @@ export class SuiteChecks {
 
   /**
    * Runs `reset`, and reports what it drops that no test or `setUp` has written. Deletes do not count.
-   * It throws under `strict` only before the fixture's first test: a later write may be the clean-up
-   * of an `afterAll`.
+   * It throws only before the fixture's first test: a later write may be the clean-up of an `afterAll`.
    */
   async checkDropped(
     next: RunnerTest | null,
@@ -84,11 +83,8 @@ export class SuiteChecks {
     await reset();
     const report = (dropped: string, subject: MistakeSubject): void => {
       const text = `A fixture's reset drops what was written outside a test, as in a beforeAll: ${dropped}`;
-      mistakesOf(this.#db)[isBeforeFirstTest ? 'report' : 'warn'](
-        'CELLAR_DROPPED_SEED',
-        text,
-        subject,
-      );
+      if (isBeforeFirstTest) throw mistakeError('CELLAR_DROPPED_SEED', text);
+      mistakesOf(this.#db).warn('CELLAR_DROPPED_SEED', text, subject);
     };
     for (const table of tables)
       report(`${accepted.tables.has(table) ? 'rows of' : 'the'} table ${table}`, { table });

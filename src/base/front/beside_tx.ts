@@ -1,12 +1,12 @@
 /**
  * Follows the calls that a transaction's running work makes on its connection, through `tx` and
  * beside it, and hands them to `TableUses`. That slows every promise of the process, so it is done
- * only under a test runner. Elsewhere, the functions here follow nothing.
+ * only in tests. Elsewhere, the functions here follow nothing.
  *
  * A call is noted where the program makes it, and then runs unfollowed. So the calls that Cellar
  * makes for it are not noted. For all its other calls, Cellar uses an `ownHandle`.
  */
-import { IS_UNDER_TEST, InheritedValue, toError, shortLived } from '../../io/index.ts';
+import { InheritedValue, isUnderTest, onceUnderTest, toError, shortLived } from '../../io/index.ts';
 import { Mistakes, canonicalTableName, mistakesOf } from '../model/index.ts';
 import { checking } from './call_checks.ts';
 import { UNTYPED, ifValid, itemsOf, rangeOfTarget, rangesOf } from './named_rows.ts';
@@ -73,7 +73,7 @@ const usesIn = (all: readonly Run[], mistakes: Mistakes, table: string): TableUs
  * Cellar makes itself. They are no part of the work that may have caused them.
  */
 export function ownHandle<T extends object>(table: T): T {
-  if (!IS_UNDER_TEST) return table;
+  if (!isUnderTest()) return table;
   const get = (_: T, name: string | symbol): unknown => {
     const member: unknown = Reflect.get(table, name);
     if (typeof member !== 'function') return member;
@@ -87,22 +87,34 @@ export function ownHandle<T extends object>(table: T): T {
 
 /** Follows the work of `transact` on a connection's prototype. */
 export function followConnection(prototype: object): void {
-  if (IS_UNDER_TEST) wrapMethods(prototype, { transact: null }, () => transacting(prototype, 0));
+  onceUnderTest(() => wrapMethods(prototype, { transact: null }, () => transacting(prototype, 0)));
 }
 
-/** Gives a connection's untyped table, or its prototype, the checks of `TABLE_METHODS`, and follows it. */
+/** Gives a connection's untyped table the checks of `TABLE_METHODS`, and follows it. */
 export function wrapTable(table: object): void {
+  checkTable(table);
+  if (isUnderTest()) followTable(table);
+}
+
+/** As `wrapTable`, for the prototype of tables, which is made before `cellardb/testing` is loaded. */
+export function wrapTablePrototype(prototype: object): void {
+  checkTable(prototype);
+  onceUnderTest(() => followTable(prototype));
+}
+
+const checkTable = (table: object): object =>
   wrapMethods(table, TABLE_METHODS, ({ check }, name) =>
     check ? checking(check, name, table) : null,
   );
-  if (!IS_UNDER_TEST) return;
+
+function followTable(table: object): void {
   wrapMethods(table, { transact: null }, () => transacting(table, 1));
   followBeside(table, (self) => ownerOf(self, table) as Named, UNTYPED);
 }
 
 /** Follows the calls of a typed view of `table`, which is that of a connection or of a transaction. */
 export function followView(view: object, table: Named, keys: Keys): void {
-  if (!IS_UNDER_TEST) return;
+  if (!isUnderTest()) return;
   const run = (table as { [RUN]?: Run })[RUN];
   if (run !== undefined) followInTx(view, run, table.name, keys);
   else if (!('check' in table)) followBeside(view, () => table, keys);

@@ -122,10 +122,10 @@ describe('writes outside a test', () => {
   });
 });
 
-test("under strict, a dropped seed throws before a fixture's first test, and later warns", async () => {
+test("a dropped seed throws before a fixture's first test, and later warns", async () => {
   const [file, inner] = [manualHooks(), manualHooks()];
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
-  const store = storeFixture(file, { strict: true, logger, setUp: create });
+  const store = storeFixture(file, { logger, setUp: create });
   const dropped = /rows of table t.*setUp.*CELLAR_DROPPED_SEED/;
   await file.start();
   await put(store.db, 'root');
@@ -154,7 +154,9 @@ describe('tests', () => {
   test.fails('that time out', () => new Promise(() => {}), 5);
   test('or are retried', { retry: 1 }, () => expect(++tries).toBe(2));
   test('do not overlap', () => expect(warnings()).toEqual([]));
-  test.concurrent.each([1, 2])('that are concurrent are reported: %i', () => {
-    expect(warnings()).toEqual([['CELLAR_CONCURRENT_TESTS', undefined]]);
+  // The second to begin fails, so the first must not end before that.
+  describe.concurrent('that are concurrent', () => {
+    test('begin', () => new Promise((resolve) => void setTimeout(resolve, 50)));
+    test.fails('are refused', () => expect(warnings()).toEqual([]));
   });
 });

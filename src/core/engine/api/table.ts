@@ -17,7 +17,7 @@ import {
   toScan,
   toWrite,
   withSummary,
-  wrapTable,
+  wrapTablePrototype,
 } from '../../../base/front/index.ts';
 import type { ReadRequest, WriteRequest } from '../../../base/front/index.ts';
 import { paced, toError } from '../../../io/index.ts';
@@ -100,7 +100,7 @@ import { openScan } from './scanner.ts';
 
 export class EmbeddedTable implements Table, IndexHost {
   static {
-    wrapTable(reportingTo(Mistakes.IGNORED, this.prototype));
+    wrapTablePrototype(reportingTo(Mistakes.IGNORED, this.prototype));
     withSummary(this.prototype, 'Table', ({ name }) => ({ name }));
     (this.prototype as KnowingGroups)[SPLIT_GROUPS] = function (this: object) {
       if (!(#engine in this)) return null;

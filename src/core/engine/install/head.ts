@@ -21,7 +21,7 @@
  * the store takes no more writes. No id is used twice.
  */
 import { crc32c, isLess, joinHalves, wordsOf } from '../../../base/cell/index.ts';
-import { HeadWriter, IS_UNDER_TEST, IoException } from '../../../io/index.ts';
+import { HeadWriter, IoException, isUnderTest } from '../../../io/index.ts';
 import { supportsHead, systemOffsetMs } from '../../../io/index.ts';
 import type { Env, StoreException, Timer } from '../../../io/index.ts';
 import { Packer, flushedRecordsOf, packEdit, put } from '../../../storage/manifest/index.ts';
@@ -211,7 +211,7 @@ export class Head {
   #measureClock(): number {
     const { env, oracle } = this.#deps;
     const isPlain = oracle.refusal() === null && oracle.knobs.tso_time_offset_debug_mode === 0;
-    return isPlain && !IS_UNDER_TEST ? systemOffsetMs(env.clock, oracle.nowMs()) : NaN;
+    return isPlain && !isUnderTest() ? systemOffsetMs(env.clock, oracle.nowMs()) : NaN;
   }
 
   readonly #checkClock = (): void => {

@@ -16,7 +16,7 @@ import {
   toScan,
   toWrite,
   withSummary,
-  wrapTable,
+  wrapTablePrototype,
 } from '../../../base/front/index.ts';
 import type { BatchRequest, WriteRequest } from '../../../base/front/index.ts';
 import { NO_BYTES } from '../../../base/cell/index.ts';
@@ -104,7 +104,7 @@ type Changed = WithOptionalTso<MutationResult>;
 
 export class HBaseTable implements PortableTable {
   static {
-    wrapTable(this.prototype);
+    wrapTablePrototype(this.prototype);
     withSummary(this.prototype, 'Table', ({ name }) => ({ name }));
     (this.prototype as KnowingTime)[NOW_MS] = function (this: object) {
       return #cluster in this ? this.#cluster.session.env.clock.nowMs() : undefined;
