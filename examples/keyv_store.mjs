@@ -1,7 +1,7 @@
 /**
  * A store for Keyv. Cellar removes each entry when its `ttl` ends.
  *
- *     const table = await declareKeyvTable(await openShared('app.db', { strict: true }));
+ *     const table = await declareKeyvTable(await openShared('app.db'));
  *     const cache = new Keyv({ store: new KeyvStore(table), namespace: 'users' });
  */
 import { EventEmitter } from 'node:events';

@@ -1,7 +1,7 @@
 /**
  * A store for express-session. Cellar removes each session when its cookie expires.
  *
- *     const store = await openSessionStore(await openShared('app.db', { strict: true }));
+ *     const store = await openSessionStore(await openShared('app.db'));
  *     app.use(session({ store, secret, resave: false, saveUninitialized: false }));
  */
 import { callbackify } from 'node:util';

@@ -4,11 +4,11 @@
  */
 import { NO_BYTES } from '../cell/index.ts';
 import { overriding } from '../../io/index.ts';
-import { toRequest, writesThrough, type Done } from '../front/batch.ts';
+import { doneOf, toRequest, writesThrough, type Done } from '../front/batch.ts';
 import { findsRecord, partsOf } from '../front/index.ts';
 import { ifValid } from '../front/named_rows.ts';
 import { copyArgument } from '../model/argument_copy.ts';
-import { batchWith, failed } from '../model/conveniences.ts';
+import { ALL_OUTCOMES, batchWith, failed } from '../model/conveniences.ts';
 import type {
   Bytes,
   Mutation,
@@ -42,18 +42,12 @@ export function withoutCreation<T extends PortableTable>(table: T, records: Reco
           records.indexes!,
           all.map((one) => toWrite(table, records, one)),
         )
-      : table.batch(all, { throwOnError: false }));
+      : table.batch(all, ALL_OUTCOMES));
     return outcomes.map((outcome, i) => refusing(createdRow(all[i]!), outcome));
   };
-  const batch: PortableTable['batch'] = (all, options = {}) =>
-    batchWith(options, () => runAll(all));
+  const batch: PortableTable['batch'] = (all, options) => batchWith(options, () => runAll(all));
   const run = async (operation: Operation): Promise<Done> => doneOf(await runAll([operation]));
   return overriding<PortableTable>(table, { ...writesThrough(run), batch }) as T;
-}
-
-function doneOf([outcome]: readonly OperationOutcome[]): Done {
-  if (outcome!.ok) return outcome!;
-  throw outcome!.error;
 }
 
 /** Returns an operation that waits for the earlier ones of its row, since a replace takes several calls. */
@@ -67,7 +61,7 @@ function toWrite(table: PortableTable, records: Records, operation: Operation): 
     send: async () =>
       'replace' in operation
         ? replaceFound(table, records, operation)
-        : doneOf(await table.batch([guarded], { throwOnError: false })),
+        : doneOf(await table.batch([guarded], ALL_OUTCOMES)),
     commit: null,
   };
 }
