@@ -14,6 +14,7 @@ import {
   EmbeddedConnection,
   SILENT,
   checkUserTable,
+  completeInBackground,
   openRegionServer,
   saveProgramOptions,
   settingsOf,
@@ -328,6 +329,7 @@ export async function openStore(
     if (user !== 'tool') {
       await saveProgramOptions(engine.settings, opener, engine.manifest, engine.logger);
       await engine.maintenance.start();
+      completeInBackground(engine);
     }
     await store.backupSchedule?.start();
     return store;

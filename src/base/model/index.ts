@@ -56,6 +56,7 @@ export { isOnHBase } from './conveniences.ts';
 export * from './indexes/definition.ts';
 export * from './indexes/entries.ts';
 export * from './indexes/index_host.ts';
+export * from './indexes/spare_entries.ts';
 export * from './row_shape.ts';
 export { keyedTableOf, notingKeysIn, shownKey, shownPrefix, shownRecord } from './shown_keys.ts';
 export type { KeyedTable } from './shown_keys.ts';

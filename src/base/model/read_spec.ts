@@ -77,6 +77,8 @@ export interface ScanSpec extends ReadSpec {
   readonly raw: boolean;
   /** See `ExportScanOptions`. */
   readonly changedFrom?: bigint | undefined;
+  /** See `EntryScanOptions`. */
+  readonly needsCompleteIndex?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -87,6 +89,12 @@ export interface ExportScanOptions extends ScanOptions {
    * may still return such cells.
    */
   readonly changedFrom?: bigint;
+}
+
+/** The scan of an index's entries. Its further option is no part of the API. */
+export interface EntryScanOptions extends ScanOptions {
+  /** Makes Cellar throw IndexNotReadyException if the index is incomplete at the time that is read. */
+  readonly needsCompleteIndex?: boolean;
 }
 
 export const STORE_LIMIT_NONE = 0x7fffffff;
@@ -149,6 +157,7 @@ const SCAN_NAMES: ReadonlySet<string> = new Set([
   'maxResultSizeBytes',
   'raw',
   'changedFrom',
+  'needsCompleteIndex',
   'signal',
 ]);
 
@@ -181,7 +190,9 @@ export function normalizeRead(options: ReadOptions | undefined): ReadSpec {
 }
 
 /** The spec of a scan. Row bytes are copied: the caller may change its own afterwards. */
-export function normalizeScan(options: ExportScanOptions | undefined): ScanSpec {
+export function normalizeScan(
+  options: (ExportScanOptions & EntryScanOptions) | undefined,
+): ScanSpec {
   const given = options ?? {};
   requireObject(given, 'scan');
   checkOptionNames(given, SCAN_NAMES, 'a scan');
@@ -205,6 +216,7 @@ export function normalizeScan(options: ExportScanOptions | undefined): ScanSpec 
     ),
     raw,
     changedFrom: raw ? (toAsOf(given.changedFrom) ?? undefined) : undefined,
+    needsCompleteIndex: given.needsCompleteIndex,
     signal: checkSignal(given.signal),
   });
 }
@@ -240,6 +252,7 @@ export function scanSpecOf(read: ReadSpec, rows: Omit<ScanSpec, keyof ReadSpec>)
     maxResultSizeBytes: rows.maxResultSizeBytes,
     raw: rows.raw,
     changedFrom: rows.changedFrom,
+    needsCompleteIndex: rows.needsCompleteIndex,
     signal: rows.signal,
   };
 }

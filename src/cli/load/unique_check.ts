@@ -120,7 +120,7 @@ class UniqueIndex {
 
   rowOf(versions: Versions, key: Uint8Array): Uint8Array | null {
     const values = versions.map((version) => version && version.value);
-    return this.entries.storedRowOf(values, key);
+    return values.includes(null) ? null : this.entries.storedRowOf(values, key);
   }
 
   readAhead(rows: Uint8Array[]): Promise<void> {

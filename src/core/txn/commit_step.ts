@@ -22,6 +22,8 @@ import type { Ledger, LedgerPut } from './ledger.ts';
 export interface TransactionCommit {
   readonly puts: readonly LedgerPut[];
   readonly groups: readonly CellGroup[];
+  /** The index entries of a staged transaction that depend on these rows. */
+  readonly entries?: { rows(): LockedRow[]; parts(): Promise<CommitPart[]> } | undefined;
   readonly txnId: bigint;
   /** Null for a commit that only updates the status table. */
   readonly label: string | null;
@@ -68,12 +70,19 @@ function planCommit(
   const region = ledgerTable.regionOf(commit.puts[0]!.row);
   parts.push({ table: ledgerTable, region, mutation: own });
   tables.push(seeTable(ledgerTable));
+  const late = commit.entries?.rows() ?? [];
+  for (const table of new Set(late.map((row) => row.table))) tables.push(seeTable(table));
+  const addEntries = async (): Promise<CommitPart[]> => {
+    parts.unshift(...(await commit.entries!.parts()));
+    return parts;
+  };
   return {
     tables,
-    rows,
+    rows: late.length > 0 ? late : rows,
     ownsIntents: true,
     isThrottledAfter: true,
-    prepare: () => parts,
+    hasEntries: late.length > 0,
+    prepare: late.length > 0 ? addEntries : () => parts,
     obstacle: () => reachRows(engine, commit, parts),
     commit: () => {
       commit.check?.();

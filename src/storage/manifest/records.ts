@@ -10,6 +10,7 @@ import {
   INDEX_VERSION_MAX,
   hasEntries,
   indexVersionOf,
+  withCompleteness,
   withUnbuiltIndexes,
 } from '../../base/model/index.ts';
 import type { FamilySchema, TableSchema } from '../../base/model/index.ts';
@@ -358,9 +359,11 @@ const tableSchema: Field<TableSchema> = {
       ? indexedSchema.pack({ ...schema, indexVersion: indexVersionOf(schema) })
       : plainSchema.pack(schema),
   unpack(raw) {
-    const { indexVersion, ...schema } = indexedSchema.unpack(raw);
+    const { indexVersion, ...stored } = indexedSchema.unpack(raw);
     if (indexVersion > INDEX_VERSION_MAX)
       throw new UnknownFields(`indexes of version ${indexVersion}`);
+    // An earlier release that has restored a complete index has not kept it so.
+    const schema = indexVersion < 3 ? withCompleteness(stored, () => undefined) : stored;
     return indexVersion === indexVersionOf(schema) ? schema : withUnbuiltIndexes(schema);
   },
 };

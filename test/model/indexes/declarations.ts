@@ -8,6 +8,7 @@ export const INDEXES = {
   byA: { on: ['a'] },
   byAB: { on: ['a', 'b desc'] },
   byN: { on: ['n desc', 'on'] },
+  byThree: { on: ['n', 'on desc', 'note'] },
   oneC: { on: ['c'], unique: true },
   oneBA: { on: ['b', 'a desc'], unique: true },
 };

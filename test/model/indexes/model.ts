@@ -12,17 +12,28 @@ function compare(x, y) {
   return x < y ? -1 : x > y ? 1 : 0;
 }
 
-/** Compares a record with the first values of an index. */
-function compareTo(name, record, values) {
+/** Compares a record with the first values of an index, in its order. Absent values come last. */
+function compareTo(name, record, values, { byValue = false } = {}) {
   for (const [i, value] of values.entries()) {
     const [field, descends] = INDEXES[name].on[i].split(' ');
-    const order = compare(record[field], value);
-    if (order !== 0) return descends ? -order : order;
+    const absence = Number(record[field] === undefined) - Number(value === undefined);
+    if (absence !== 0) return absence;
+    const order = value === undefined ? 0 : compare(record[field], value);
+    if (order !== 0) return descends && !byValue ? -order : order;
   }
   return 0;
 }
 
 const valuesIn = (name, record) => fieldsOf(name).map((field) => record[field]);
+
+/** Returns whether a read begins beyond its end. A bound of fewer values spans the longer ones. */
+export function isCrossed(name, { start, stop, startInclusive = true, stopInclusive, reversed }) {
+  if (start === undefined || stop === undefined) return false;
+  const first = Object.fromEntries(start.map((value, i) => [fieldsOf(name)[i], value]));
+  const order = compareTo(name, first, stop.slice(0, start.length)) * (reversed ? -1 : 1);
+  if (order !== 0 || start.length === stop.length) return order > 0;
+  return start.length < stop.length ? !startInclusive : !stopInclusive;
+}
 
 interface Written {
   value: unknown;
@@ -158,12 +169,14 @@ export class Model {
 
   sorted(name, shape: Shape) {
     return this.records(shape)
-      .filter(({ values }) => !valuesIn(name, values).includes(undefined))
+      .filter(({ values }) => valuesIn(name, values)[0] !== undefined)
       .sort((x, y) => compareTo(name, x.values, valuesIn(name, y.values)));
   }
 
   hasDuplicate(name) {
-    const all = INDEXES[name].unique ? this.sorted(name, ALL_ROWS) : [];
+    const all = (INDEXES[name].unique ? this.sorted(name, ALL_ROWS) : []).filter(
+      ({ values }) => !valuesIn(name, values).includes(undefined),
+    );
     return all.some(
       ({ values }, i) => i > 0 && compareTo(name, values, valuesIn(name, all[i - 1]!.values)) === 0,
     );
@@ -172,10 +185,20 @@ export class Model {
   select(name, query, shape: Shape) {
     const { prefix = [], start = [], stop = [], reversed, where = {}, limit, select } = query;
     const { startInclusive = true, stopInclusive = false } = query;
+    const { gt, gte, lt, lte } = query;
+    const bounded = Math.max(
+      ...[prefix, start, stop, gt, gte, lt, lte].map((one) => one?.length ?? 0),
+    );
+    const against = (values, bound) => compareTo(name, values, bound, { byValue: true });
     const sideOf = (values, bound) => (reversed ? -1 : 1) * compareTo(name, values, bound);
     const all = this.sorted(name, shape).filter(
       ({ values }) =>
+        !valuesIn(name, values).slice(0, bounded).includes(undefined) &&
         compareTo(name, values, prefix) === 0 &&
+        (gt === undefined || against(values, gt) > 0) &&
+        (gte === undefined || against(values, gte) >= 0) &&
+        (lt === undefined || against(values, lt) < 0) &&
+        (lte === undefined || against(values, lte) <= 0) &&
         (start.length === 0 || sideOf(values, start) >= (startInclusive ? 0 : 1)) &&
         (stop.length === 0 || sideOf(values, stop) <= (stopInclusive ? 0 : -1)) &&
         Object.entries(where).every(([field, value]) => isDeepStrictEqual(values[field], value)),

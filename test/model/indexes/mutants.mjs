@@ -7,6 +7,24 @@ export const INDEX_MUTANTS = [
     to: 'if (from === null)',
   },
   {
+    name: 'indexes: a record leaves the index when a later value expires',
+    file: 'src/core/engine/write/index_writer.ts',
+    from: 'const spares = sparesOf(index, key, after);',
+    to: 'const spares = [];',
+  },
+  {
+    name: 'indexes: a bound takes the records that lack its field',
+    file: 'src/base/model/indexes/entries.ts',
+    from: 'if (values.slice(0, bounded).includes(null)) return false;',
+    to: '',
+  },
+  {
+    name: 'prepares: the delete of a later field leaves no entry',
+    file: 'src/core/engine/write/prepared_entries.ts',
+    from: 'this.hasLateRecords = true;',
+    to: '',
+  },
+  {
     name: 'prepares: a small prepare adds no entries',
     file: 'src/core/txn/manager.ts',
     from: '|| !indexes.isEmpty ||',
@@ -15,8 +33,8 @@ export const INDEX_MUTANTS = [
   {
     name: 'prepares: a prepare trusts the entry that a record has',
     file: 'src/core/engine/write/prepared_entries.ts',
-    from: 'after.includes(null) ? null :',
-    to: 'after.includes(null) ? null : after.every((one, i) => one && before[i] && equalBytes(one.value, before[i].value)) && !index.entries.index.isUnique ? from :',
+    from: 'for (const { row, versions } of news)',
+    to: 'for (const { row, versions } of news) if (!includesRow(olds, row))',
   },
   {
     name: 'prepares: a prepare puts a unique value',
@@ -27,8 +45,8 @@ export const INDEX_MUTANTS = [
   {
     name: 'prepares: a prepare takes a part of an index',
     file: 'src/core/engine/write/prepared_entries.ts',
-    from: 'after.every((next) => next === undefined)',
-    to: 'after.includes(undefined)',
+    from: 'if (after.every((next) => next === undefined)) continue;',
+    to: 'if (after.includes(undefined)) continue;',
   },
   {
     name: 'prepares: a marker before a put hides it from a prepare',
@@ -39,7 +57,7 @@ export const INDEX_MUTANTS = [
   {
     name: 'prepares: a prepare deletes the entry that it puts',
     file: 'src/core/engine/write/prepared_entries.ts',
-    from: '(to === null || !equalBytes(from, to))',
+    from: '!includesRow(news, row)',
     to: 'true',
   },
   {
@@ -57,7 +75,7 @@ export const INDEX_MUTANTS = [
   {
     name: 'indexes: an entry is not checked against its record',
     file: 'src/base/records/indexes/index_walk.ts',
-    from: 'return entries.isEntryOf(rows[i]!, record, keys[i]!);',
+    from: 'return entries.isEntryOf(rows[i]!, record, keys[i]!, bounded);',
     to: 'return true;',
   },
   {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Choices } from '../programs/choices.ts';
 import { VALUES, fieldsOf, type Shape } from './declarations.ts';
+import { isCrossed } from './model.ts';
 import type { Program } from './program.ts';
 
 export const plain = (records) => records.map(({ row, values }) => ({ row, values }));
@@ -46,26 +47,41 @@ const viewOf = ({ handles, model, indexes }: Program, view: object) => ({
   ...view,
 });
 
+const chooseValues = (r: Choices, name: string, count = 1 + r.int(3)) =>
+  fieldsOf(name)
+    .slice(0, count)
+    .map((field) => r.pick(...VALUES[field]));
+
+const choosePositions = (r: Choices, name: string) =>
+  r.some(3, {
+    prefix: chooseValues(r, name, 1 + r.int(2)),
+    start: chooseValues(r, name),
+    stop: chooseValues(r, name),
+    startInclusive: false,
+    stopInclusive: true,
+    reversed: true,
+  });
+
+/** Bounds one field by value. The prefix, or both bounds, fix the fields before it. */
+function chooseValueBounds(r: Choices, name: string) {
+  const fixed = chooseValues(r, name, r.int(fieldsOf(name).length));
+  const bound = () => [...fixed, r.pick(...VALUES[fieldsOf(name)[fixed.length]])];
+  const both = { [r.pick('gt', 'gte')]: bound(), [r.pick('lt', 'lte')]: bound() };
+  return { ...(r.oneIn(2) ? both : { ...r.some(2, both), prefix: fixed }), reversed: r.oneIn(2) };
+}
+
 /** Returns null if there is no index. */
 export function chooseQuery(r: Choices, indexes: string[]) {
   if (indexes.length === 0) return null;
   const name = r.pick(...indexes);
-  const bound = () =>
-    fieldsOf(name)
-      .slice(0, 1 + r.int(2))
-      .map((field) => r.pick(...VALUES[field]));
-  const query = r.some(4, {
-    prefix: bound(),
-    start: bound(),
-    stop: bound(),
-    startInclusive: false,
-    stopInclusive: true,
-    reversed: true,
+  const range = r.oneIn(3) ? chooseValueBounds(r, name) : choosePositions(r, name);
+  if (isCrossed(name, range)) delete range.stop;
+  const more = r.some(4, {
     limit: r.int(4),
     where: r.pick({ note: 'x' }, { role: 'guest' }),
     select: ['note'],
   });
-  return { name, query };
+  return { name, query: { ...range, ...more } };
 }
 
 /** Compares one read through an index. */
@@ -75,6 +91,9 @@ export async function compareQuery(p: Program, view = {}) {
   const read = chooseQuery(r, indexes);
   if (read === null) return;
   const { name, query } = read;
+  const crossed = choosePositions(r, name);
+  if (isCrossed(name, crossed))
+    await assert.rejects(table.index(name).count(crossed), /lies after its stop/);
   const index = table.index(name);
   const { limit, select, ...range } = query;
   const how = r.pick('scan', 'scan', 'count', 'get', 'page');

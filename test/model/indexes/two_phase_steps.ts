@@ -19,7 +19,10 @@ function chooseWrites(p: Program) {
   const rows = r.list(4, () => r.pick(...ROWS));
   const unique = p.indexes.filter((name) => INDEXES[name].unique).flatMap(fieldsOf);
   const isCareful = !r.oneIn(4);
-  const allowed = GROUPS.filter((group) => !group.some((field) => unique.includes(field)));
+  const isWhole = (group) => !p.indexes.includes('byThree') || group.includes('a') || group[2];
+  const allowed = GROUPS.filter(
+    (group) => isWhole(group) && !group.some((field) => unique.includes(field)),
+  );
   const writes = r.list(6, () => {
     const base = { row: r.pick(...rows), shape: ALL_ROWS };
     // The rule of one deadline leaves out untyped writes of fields.
@@ -32,6 +35,11 @@ function chooseWrites(p: Program) {
       fields.map((field) => [field, kept?.[field]?.value ?? r.pick(...VALUES[field])]),
     );
     const put = { ...base, kind: 'put', values, ttl: p.pickWriteTtl() };
+    // A later field goes, and the others are put or left alone.
+    if (r.oneIn(4)) {
+      const removal = { ...base, kind: 'remove', remove: [r.pick('b', 'on', 'note')] };
+      return r.oneIn(2) ? removal : [put, removal];
+    }
     // A field that is deleted and then put counts as put.
     return kept && !put.ttl ? [{ ...base, kind: 'remove', remove: [fields[0]] }, put] : put;
   });

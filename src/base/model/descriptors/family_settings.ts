@@ -1,5 +1,5 @@
 /** What the engine acts on: a descriptor's attributes as numbers and words, with HBase's defaults filled in. */
-import { horizonOf, indexStateOf } from '../indexes/definition.ts';
+import { completenessOf, horizonOf, indexStateOf } from '../indexes/definition.ts';
 import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES, findAttribute } from './attributes.ts';
 import { BLOCK_SIZE_MAX, PREFIX_LENGTH } from './sanity.ts';
 import {
@@ -29,6 +29,7 @@ export function familySettings(schema: FamilySchema): FamilySettings {
     keepDeletedCells: word('KEEP_DELETED_CELLS') as KeepDeletedCells,
     newVersionBehavior: isTrue('NEW_VERSION_BEHAVIOR'),
     index: indexStateOf(schema) ?? undefined,
+    isCompleteIndex: completenessOf(schema),
     blockSizeBytes: blockSize(Number(text('BLOCKSIZE'))),
     compression: word('COMPRESSION'),
     dataBlockEncoding: word('DATA_BLOCK_ENCODING'),

@@ -83,6 +83,8 @@ export interface FamilySettings {
   readonly newVersionBehavior: boolean;
   /** The state of the index whose entries it holds. */
   readonly index?: IndexState | undefined;
+  /** That index has several fields, and is complete. */
+  readonly isCompleteIndex?: boolean | undefined;
   readonly blockSizeBytes: number;
   readonly compression: string;
   readonly dataBlockEncoding: string;

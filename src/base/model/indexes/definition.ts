@@ -12,6 +12,10 @@
  * Each such family has a new random id, so that no reader takes its entries for those of another.
  * It has the attribute CELLAR_FIRST_BUILD while the index has never been ready.
  *
+ * An index of several fields is *complete* if its family has CELLAR_COMPLETE => 'true'. Otherwise it
+ * may lack the entries with absent values (entries.ts), though writes add them. The attribute is
+ * missing in the indexes of 0.9.0 and earlier, and is 'false' once their completion has begun.
+ *
  * A family of records whose TTL was raised has an *expiry horizon*: the cells with a timestamp before
  * the milliseconds in its attribute CELLAR_EXPIRED_BEFORE had expired by then, and stay expired.
  */
@@ -20,6 +24,7 @@ import { readIndexMember, readSavedTypes, type TypesHolder } from '../column_typ
 /** Stored in tables: these never change. */
 export const INDEX_ATTRIBUTE = 'CELLAR_INDEX';
 export const FIRST_BUILD_ATTRIBUTE = 'CELLAR_FIRST_BUILD';
+export const COMPLETE_ATTRIBUTE = 'CELLAR_COMPLETE';
 const HORIZON_ATTRIBUTE = 'CELLAR_EXPIRED_BEFORE';
 export const INDEXED_TYPES = [
   'text',
@@ -53,6 +58,8 @@ export interface SavedIndex extends IndexDefinition {
   /** The family of its entries. */
   readonly family: string;
   readonly state: IndexState;
+  /** It has entries for the records that lack a later field too. */
+  readonly isComplete: boolean;
 }
 
 interface Family {
@@ -95,6 +102,31 @@ export const isFirstBuild = ({ families }: IndexHolder, { family, state }: Saved
     (one) => one.name === family && one.attributes?.[FIRST_BUILD_ATTRIBUTE] !== undefined,
   );
 
+/** Returns whether a family says that its index is complete, or undefined if it does not say. */
+export function completenessOf({ attributes }: Family): boolean | undefined {
+  const word = attributes?.[COMPLETE_ATTRIBUTE];
+  return word === undefined ? undefined : word === 'true';
+}
+
+/** Returns the descriptor in which each family of entries says what `choose` returns for it. */
+export function withCompleteness<T extends IndexHolder>(
+  table: T,
+  choose: (family: T['families'][number]) => boolean | undefined,
+): T {
+  const families = table.families.map((family) => {
+    if (indexStateOf(family) === null) return family;
+    const { [COMPLETE_ATTRIBUTE]: _, ...attributes } = family.attributes ?? {};
+    const isComplete = choose(family);
+    const said = isComplete !== undefined && { [COMPLETE_ATTRIBUTE]: String(isComplete) };
+    return { ...family, attributes: { ...attributes, ...said } };
+  });
+  return { ...table, families };
+}
+
+/** Returns the table's indexes that are ready, but may lack entries with absent values. */
+export const incompleteIndexesOf = (table: IndexHolder): SavedIndex[] =>
+  readIndexes(table).filter(({ state, isComplete }) => state === 'ready' && !isComplete);
+
 /** Returns a family's expiry horizon, or undefined. */
 export function horizonOf({ attributes }: Family): number | undefined {
   const ms = Number(attributes?.[HORIZON_ATTRIBUTE]);
@@ -131,12 +163,17 @@ export const hasEntries = (table: IndexHolder): boolean =>
 export const hasHorizon = ({ families }: IndexHolder): boolean =>
   families.some((family) => horizonOf(family) !== undefined);
 
-/** On disk. Release 0.5.0 knows only version 1: no expiry horizon, and no `expiry: 'record'`. */
-export const INDEX_VERSION_MAX = 2;
+/**
+ * On disk. Release 0.5.0 knows only version 1: no expiry horizon, and no `expiry: 'record'`. Version 3
+ * has entries with absent values, which the releases up to 0.9.0 would not maintain.
+ */
+export const INDEX_VERSION_MAX = 3;
 
 /** Returns the version that a release must know to maintain the table's entries; 0 if it has none. */
 export function indexVersionOf(table: IndexHolder): number {
   if (!hasEntries(table)) return 0;
+  if (table.families.some((one) => indexStateOf(one) !== null && completenessOf(one) !== undefined))
+    return 3;
   return hasHorizon(table) || readSavedTypes(table).expiry !== null ? 2 : 1;
 }
 
@@ -169,7 +206,8 @@ export function readIndexes(table: IndexHolder): SavedIndex[] {
     const family = entryFamilyOf(id);
     const found = table.families.find((one) => one.name === family);
     const state = (found && indexStateOf(found)) ?? 'unbuilt';
-    return [{ name, parts, isUnique: unique === true, id, family, state }];
+    const isComplete = parts.length === 1 || (found && completenessOf(found)) === true;
+    return [{ name, parts, isUnique: unique === true, id, family, state, isComplete }];
   });
 }
 

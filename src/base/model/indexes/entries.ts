@@ -1,28 +1,32 @@
 /**
- * The entries of an index. A record that has all of the index's columns has one, in this row of the
+ * The entries of an index. A record that has the index's first column has one, in this row of the
  * index's family:
  *
- *     0xFF · the id, 4 bytes · 'k' · each value · the record's key, unless the index is unique
+ *     0xFF · the id, 4 bytes · 'k' · each value · the record's key
  *
  *     type             value
  *     int, long, date  big-endian, with the sign bit inverted
  *     double           the sign bit inverted, or all bits if it is negative; -0 is 0, and NaN is last
  *     boolean          0 or 1
  *     text, binary     the bytes with 0 as 1 1 and with 1 as 1 2, and then 0
+ *     absent           see absent_values.ts
  *
- * A descending value has all its bits inverted. The forms of key_parts.ts would not do: they cannot
- * hold every value of a field. The entry's value is the record's key. In a unique index its
- * qualifier is that key too, so every entry belongs to one record. Otherwise the qualifier is
- * empty, or on Apache HBase the token of a write. The row with the tag 'p' in place of 'k' holds
- * the position of a build.
+ * A unique index leaves out the key, unless a value is absent. A descending value that is present has
+ * all its bits inverted. The forms of key_parts.ts would not do: they cannot hold every value of a
+ * field. The entry's value is the record's key. In a unique index its qualifier is that key too, so
+ * every entry belongs to one record. Otherwise the qualifier is empty, or on Apache HBase the token
+ * of a write. The row with the tag 'p' in place of 'k' holds the position of a build: the last key
+ * that it has passed. In a completion, that key follows a mark of the pass that it belongs to.
  */
-import { NO_BYTES, ROW_LENGTH_MAX, equalBytes, unescapedBytes } from '../../cell/index.ts';
+import { NO_BYTES, ROW_LENGTH_MAX, afterPrefix, equalBytes } from '../../cell/index.ts';
+import { lesserEnd, unescapedBytes } from '../../cell/index.ts';
 import { SPAN_SIZE, spanAt, spanLength } from '../../codec/index.ts';
 import { familyOfName } from '../column_types/attribute.ts';
 import { sizeOfType } from '../column_types/values.ts';
 import { DuplicateValueException, IllegalArgumentException } from '../errors.ts';
 import { prepareColumns } from '../read_spec.ts';
 import type { Result } from '../result.ts';
+import { mayHaveRun, withRuns } from './absent_values.ts';
 import { entryFamilyOf, type IndexPart, type SavedIndex } from './definition.ts';
 import { shownKey, type KeyedTable } from '../shown_keys.ts';
 
@@ -33,6 +37,9 @@ const ENTRY_TAG = 0x6b;
 const POSITION_TAG = 0x70;
 const SIGN = 0x80;
 const SCRATCH_SIZE = 512;
+
+/** The cell values of an index's leading columns. Null stands for an absent one. */
+export type IndexValueList = readonly (Uint8Array | null)[];
 
 export interface IndexedColumn extends IndexPart {
   readonly family: string;
@@ -86,15 +93,29 @@ export class IndexEntries {
   }
 
   /**
-   * Returns the row of a record's entry, or null if a value is missing. Throws
+   * Returns the row of a record's entry, or null if its first value is absent. Throws
    * IllegalArgumentException for a value of another type, or if the values are too long.
    */
-  rowOf(values: readonly (Uint8Array | null)[], key: Uint8Array): Uint8Array | null {
-    if (values.includes(null)) return null;
-    const row = this.#join(values as Uint8Array[], key, !this.index.isUnique);
+  rowOf(values: IndexValueList, key: Uint8Array): Uint8Array | null {
+    const row = this.#rowOfAnyLength(values, key);
     // Leave one byte spare, because a scan resumes at this row plus a zero byte.
-    if (row.length < ROW_LENGTH_MAX) return row;
+    if (row === null || row.length < ROW_LENGTH_MAX) return row;
     throw this.refusal(key, `its values and key take ${row.length} bytes, which is too many`);
+  }
+
+  #rowOfAnyLength(values: IndexValueList, key: Uint8Array): Uint8Array | null {
+    if (values[0] === null) return null;
+    return this.#join(values, key, !this.index.isUnique || values.includes(null));
+  }
+
+  /** As `rowOfRecord`, but of any length: a record's place in the order, even without an entry. */
+  placeOf(record: Result, key: Uint8Array = record.row): Uint8Array | null {
+    return this.#rowOfAnyLength(this.valuesOf(record), key);
+  }
+
+  /** Returns whether an index that is incomplete may lack the entry in this row. */
+  mayLack(row: Uint8Array): boolean {
+    return this.columns.length > 1 && mayHaveRun(row);
   }
 
   /** As `rowOf`, for a result that has the record's indexed columns. */
@@ -107,7 +128,7 @@ export class IndexEntries {
    * on Apache HBase, come from another client. They have no entry, and must not block the write
    * that corrects them.
    */
-  storedRowOf(values: readonly (Uint8Array | null)[], key: Uint8Array): Uint8Array | null {
+  storedRowOf(values: IndexValueList, key: Uint8Array): Uint8Array | null {
     try {
       return this.rowOf(values, key);
     } catch {
@@ -119,13 +140,31 @@ export class IndexEntries {
     return this.columns.map(({ name }) => record.value(name));
   }
 
-  /** Returns whether the record of this key has the values of the entry in `row`. */
-  isEntryOf(row: Uint8Array, record: Result, key: Uint8Array): boolean {
-    const end = this.#encodeInPlace(record);
-    if (end < 0) return equalBytes(this.rowOfRecord(record, key) ?? NO_BYTES, row);
+  /**
+   * Returns whether the record of this key has the values of the entry in `row`, and none of the first
+   * `bounded` ones is absent.
+   */
+  isEntryOf(row: Uint8Array, record: Result, key: Uint8Array, bounded: number): boolean {
+    const end = this.mayLack(row) ? -1 : this.#encodeInPlace(record);
+    if (end < 0) {
+      const values = this.valuesOf(record);
+      if (values.slice(0, bounded).includes(null)) return false;
+      return equalBytes(this.#rowOfAnyLength(values, key) ?? NO_BYTES, row);
+    }
     const scratch = this.#scratch!;
     for (let i = 0; i < end; i++) if (scratch[i] !== row[ENTRY_PREFIX_LENGTH + 1 + i]) return false;
     return true;
+  }
+
+  /** Returns whether `row` is the entry that a record gets if it loses some later values. */
+  isSpareOf(row: Uint8Array, record: Result): boolean {
+    const kept: (Uint8Array | null)[] = [];
+    for (const value of this.valuesOf(record)) {
+      const absent = kept.length === 0 ? null : this.startOf([...kept, null]);
+      kept.push(absent && equalBytes(row.subarray(0, absent.length), absent) ? null : value);
+    }
+    const own = this.storedRowOf(kept, record.row);
+    return own !== null && equalBytes(own, row) && !equalBytes(this.placeOf(record)!, row);
   }
 
   /**
@@ -155,9 +194,19 @@ export class IndexEntries {
     return entry.cells.map(({ value }) => value);
   }
 
-  /** Returns the row prefix of the entries with these leading values, given as cell values. */
-  startOf(values: readonly Uint8Array[]): Uint8Array {
+  /** Returns the row at which the entries with these leading values begin. */
+  startOf(values: IndexValueList): Uint8Array {
     return this.#join(values, this.prefix, false);
+  }
+
+  /** Returns the row before which they end. `start` is the result of `startOf`. */
+  endOf(values: readonly Uint8Array[], start: Uint8Array = this.startOf(values)): Uint8Array {
+    const end = afterPrefix(start);
+    const last = values.length - 1;
+    if (last < 1 || end.length > start.length - lengthOf(this.columns[last]!, values[last]!))
+      return end;
+    // An absent value begins with the bytes of the greatest.
+    return lesserEnd(end, this.startOf([...values.slice(0, last), null]));
   }
 
   refusal(key: Uint8Array, reason: string): IllegalArgumentException {
@@ -178,10 +227,12 @@ export class IndexEntries {
     });
   }
 
-  #join(values: readonly Uint8Array[], key: Uint8Array, hasKey: boolean): Uint8Array {
+  #join(values: IndexValueList, key: Uint8Array, hasKey: boolean): Uint8Array {
     let length = ENTRY_PREFIX_LENGTH + 1 + (hasKey ? key.length : 0);
     for (let i = 0; i < values.length; i++) {
-      const [{ size, column, type }, value] = [this.columns[i]!, values[i]!];
+      const value = values[i] ?? null;
+      if (value === null) continue;
+      const { size, column, type } = this.columns[i]!;
       if (size !== null && value.length !== size)
         throw this.refusal(key, `${column} has ${value.length} bytes, but a ${type} has ${size}`);
       length += size ?? escapedLength(value);
@@ -190,12 +241,24 @@ export class IndexEntries {
     for (let i = 0; i < ENTRY_PREFIX_LENGTH; i++) row[i] = this.prefix[i]!;
     row[ENTRY_PREFIX_LENGTH] = ENTRY_TAG;
     let at = ENTRY_PREFIX_LENGTH + 1;
-    for (let i = 0; i < values.length; i++)
-      at = writeValue(row, at, this.columns[i]!, values[i]!, 0, values[i]!.length);
+    for (let i = 0; i < values.length; i++) {
+      const value = values[i] ?? null;
+      if (value !== null) at = writeValue(row, at, this.columns[i]!, value, 0, value.length);
+    }
     for (let i = 0; at < length; i++) row[at++] = key[i]!;
-    return row;
+    if (values.length < 2 || !(values.includes(null) || mayHaveRun(row))) return row;
+    return withRuns(row, this.#endsOf(values));
+  }
+
+  /** Returns the offset after each value in a row without runs. */
+  #endsOf(values: IndexValueList): number[] {
+    let at = ENTRY_PREFIX_LENGTH + 1;
+    return values.map((value, i) => (at += value === null ? 0 : lengthOf(this.columns[i]!, value)));
   }
 }
+
+const lengthOf = ({ size }: IndexedColumn, value: Uint8Array): number =>
+  size ?? escapedLength(value);
 
 function escapedLength(value: Uint8Array): number {
   let length = value.length + 1;

@@ -1,5 +1,6 @@
 /** The methods of a Cellar table that indexes need. They are no part of the API. */
-import type { ReadOptions, ScanOptions } from '../requests.ts';
+import type { EntryScanOptions } from '../read_spec.ts';
+import type { ReadOptions } from '../requests.ts';
 import type { Result } from '../result.ts';
 
 /** Reads of one table that all see the same state. They may return without a promise. */
@@ -8,7 +9,7 @@ export interface SteadyReads {
     rows: readonly Uint8Array[],
     options: ReadOptions,
   ): readonly (Result | null)[] | Promise<readonly (Result | null)[]>;
-  scan(options: ScanOptions): Promise<Result[]>;
+  scan(options: EntryScanOptions): Promise<Result[]>;
   /** Never throws. */
   release(): void;
 }
@@ -16,7 +17,7 @@ export interface SteadyReads {
 /** One step of a build. */
 export interface FillStep {
   readonly rows: number;
-  /** The index is ready. */
+  /** The index is ready or, for a step of its completion, complete. */
   readonly isDone: boolean;
 }
 
@@ -56,6 +57,11 @@ export interface IndexHost {
    * table is absent. Throws DuplicateValueException, and as `IndexEntries#rowOf` does.
    */
   fillIndex(family: string): Promise<FillStep | null>;
+  /**
+   * Takes one step of the completion of a ready index: writes the next records' entries with absent
+   * values, and marks it complete after the last. Returns and throws as `fillIndex` does.
+   */
+  completeIndex(family: string): Promise<FillStep | null>;
   /**
    * Takes one step of a rebuild in place, which writes the entry of every record and deletes stale
    * ones. The index keeps its state. `from` is null for the first step. Returns null as `fillIndex`

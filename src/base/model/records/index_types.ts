@@ -3,6 +3,7 @@ import type { EntryOf, FieldRule, NamesOf, RequiredField } from './fields.ts';
 import type { KeyPrefix } from './ordered_key.ts';
 import type { AsOf } from '../requests.ts';
 import type { WhereOption } from './query_types.ts';
+import type { ValueBounds } from './typed_requests.ts';
 
 /** The name of a field that is no map and has no default. */
 type IndexableName<C> = Exclude<keyof C, NamesOf<C, Exclude<FieldRule, RequiredField<unknown>>>> &
@@ -12,10 +13,11 @@ type IndexableName<C> = Exclude<keyof C, NamesOf<C, Exclude<FieldRule, RequiredF
 export interface IndexDeclaration<C> {
   /**
    * The fields by which it sorts. Maps and fields with a default are not allowed. Add ` desc` to a
-   * name for the descending order.
+   * name for the descending order. A record needs the first field to be in the index. If it lacks a
+   * later one, it comes after those that have it.
    */
   readonly on: readonly (IndexableName<C> | `${IndexableName<C>} desc`)[];
-  /** No two records may have the same values in these fields. Default false. */
+  /** No two records may have the same values in all these fields. Absent ones never collide. Default false. */
   readonly unique?: boolean;
 }
 
@@ -41,9 +43,9 @@ export interface IndexReadOptions<C> extends WhereOption<C> {
 
 /**
  * A range of an index. Each bound is the first of its values `V`, and includes or excludes all
- * records that begin with them.
+ * records that begin with them. A record that lacks a field of a bound or of the prefix is left out.
  */
-export interface IndexScanOptions<C, V> extends IndexReadOptions<C> {
+export interface IndexScanOptions<C, V> extends IndexReadOptions<C>, ValueBounds<KeyPrefix<V>> {
   /** The leading values that every record must have. */
   readonly prefix?: KeyPrefix<V>;
   /** The values at which the read starts. Default: the first record. */

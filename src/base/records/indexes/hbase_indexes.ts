@@ -7,18 +7,19 @@
  * of the index's family. So the condition notices a value that has changed and changed back, and no
  * writer deletes an entry that another has just put.
  */
-import { LATEST, NO_BYTES, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../cell/index.ts';
+import { LATEST, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../cell/index.ts';
 import { TYPE_DELETE_FAMILY_VERSION, TYPE_PUT, equalBytes, mapKeyOf } from '../../cell/index.ts';
 import { overriding, RealRandom } from '../../../io/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { ALL_OUTCOMES, batchWith, failed } from '../../model/conveniences.ts';
-import { DoNotRetryIOException, AS_READY, IllegalArgumentException } from '../../model/index.ts';
-import { alterTypes, familySettings, readIndexes, scanOfRecords } from '../../model/index.ts';
-import type { Bytes, Column, FillStep, GroupTransaction, ReadOptions } from '../../model/index.ts';
+import { DoNotRetryIOException, IllegalArgumentException } from '../../model/index.ts';
+import { familySettings, scanOfRecords } from '../../model/index.ts';
+import type { Bytes, Column, GroupTransaction, ReadOptions } from '../../model/index.ts';
 import type {
   IndexEntries,
   IndexHolder,
   IndexedColumn,
+  Lifetime,
   Mutation,
   Operation,
 } from '../../model/index.ts';
@@ -26,7 +27,6 @@ import type {
   PortableConnection,
   PortableTable,
   PortableTransaction,
-  Result,
   TransactOptions,
 } from '../../model/index.ts';
 import {
@@ -43,11 +43,10 @@ import { doneOf, toRequest, writesThrough, type Done } from '../../front/batch.t
 import { deleteRange } from '../../front/delete_range.ts';
 import { WRITE_IF_FOUND } from '../../front/transaction_table.ts';
 import type { GuardingTable } from '../../front/transaction_table.ts';
-import { HBASE_TTL_MARGIN_MS } from './index_declaration.ts';
+import { entriesOf, outliving, putOf, readOf, tokenColumn, type Entry } from './hbase_entries.ts';
 import { KnownIndexes, isOutdated } from './known_indexes.ts';
 import { ownTable } from '../own_table.ts';
 
-const FILL_ROWS = 1000;
 const TOKEN_BYTES = 8;
 /** Apache HBase does not queue conflicting writers, so one may lose many times. */
 export const RETRIES = { attemptsMax: 1000 };
@@ -61,27 +60,6 @@ export type RowWork = (
  * transactions on Apache HBase take no filters. Null means that the write's own condition is used.
  */
 type Guard = (row: Bytes) => readonly ReadOptions[] | null;
-/** An entry by its row and its token. */
-type Entry = readonly [index: IndexEntries, row: Uint8Array, token: Uint8Array];
-
-const tokenColumn = ({ index }: IndexEntries): string => `${index.family}:`;
-const readOf = (indexes: readonly IndexEntries[]): { columns: string[] } => ({
-  columns: indexes.flatMap((one) => [tokenColumn(one), ...one.columns.map(({ name }) => name)]),
-});
-
-function entryOf(
-  index: IndexEntries,
-  record: Result | null,
-  row = record && index.rowOfRecord(record),
-): Entry[] {
-  return row === null ? [] : [[index, row, record!.value(tokenColumn(index)) ?? NO_BYTES]];
-}
-
-const putOf = ([{ index }, row, qualifier]: Entry, value: Uint8Array, options = {}): Operation => ({
-  put: row,
-  values: [{ family: index.family, qualifier, value }],
-  options,
-});
 
 /** Returns whether a mutation writes or deletes the column. */
 function covers(mutation: CallerMutation, column: IndexedColumn): boolean {
@@ -251,9 +229,9 @@ class IndexedWrite {
       (tx) => this.#attempt(tx, work),
       options,
     );
-    const deletes = [...value.old, ...this.#abandoned].map(([{ index }, row, token]) => ({
+    const deletes = [...value.old, ...this.#abandoned].map(({ index, row, token }) => ({
       delete: row,
-      spec: { columns: [[index.family, token] as Column] },
+      spec: { columns: [[index.index.family, token] as Column] },
     }));
     // The record is written, and an entry that stays does no harm.
     await this.#table.batch(deletes).catch(() => undefined);
@@ -269,16 +247,18 @@ class IndexedWrite {
     if (done.processed === false) return { done, old: [] };
     const after = await tx.get(key, read);
     const token = new RealRandom().bytes(TOKEN_BYTES);
-    this.#added = this.#indexes
-      .flatMap((index) => entryOf(index, after))
-      .map(([index, row]) => [index, row, token]);
-    const puts = this.#added.map((entry) => putOf(entry, key, expiryOf(entry[0], mutations)));
-    await this.#table.batch(puts);
-    for (const [index] of this.#added)
-      tx.put(key, { [tokenColumn(index)]: token }, expiryOf(index, mutations));
-    const old = this.#indexes.flatMap((index) =>
-      entryOf(index, before, before && index.storedRowOf(index.valuesOf(before), key)),
+    const written = (column: IndexedColumn): Lifetime | null => lifetimeIn(mutations, column);
+    const added = this.#indexes.map((index) =>
+      entriesOf(index, after, { isStrict: true, written }),
     );
+    this.#added = added.flat().map((entry) => ({ ...entry, token }));
+    const puts = this.#added.map((entry) => putOf(entry, key));
+    await this.#table.batch(puts);
+    for (const entries of added.filter(({ length }) => length > 0)) {
+      const ttlMs = Math.max(...entries.map((entry) => entry.ttlMs));
+      tx.put(key, { [tokenColumn(entries[0]!.index)]: token }, outliving(ttlMs));
+    }
+    const old = this.#indexes.flatMap((index) => entriesOf(index, before, { isStrict: false }));
     return { done, old };
   }
 }
@@ -320,13 +300,14 @@ export function checkFollowed(indexes: readonly IndexEntries[], mutation: Caller
     );
 }
 
-/**
- * Returns the TTL of an entry. It is stale once any indexed value expires, so any of their TTLs
- * will do.
- */
-function expiryOf(index: IndexEntries, mutations: readonly CallerMutation[]): { ttl?: number } {
-  const [expiring] = expiringColumns([index], mutations);
-  return expiring === undefined ? {} : { ttl: expiring[0].ttlMs + HBASE_TTL_MARGIN_MS };
+/** Returns the lifetime of the value that these mutations give a column, or null if they give none. */
+function lifetimeIn(mutations: readonly CallerMutation[], column: IndexedColumn): Lifetime | null {
+  const last = mutations.findLast((one) => covers(one, column));
+  if (last === undefined) return null;
+  // An increment keeps the TTL of the value before it.
+  return isDelta(last)
+    ? { ts: Infinity, ttlMs: NaN, mayBeHidden: true }
+    : { ts: Number.MAX_VALUE, ttlMs: last.ttlMs };
 }
 
 function expiringColumns(
@@ -381,40 +362,4 @@ async function applyOperation(
     result,
     ...('checkAndMutate' in operation ? { processed: true } : {}),
   };
-}
-
-/** As `IndexHost#fillIndex`. An entry gets its record's token, so the record's next writer deletes it. */
-export async function fillOnHBase(
-  db: PortableConnection,
-  name: string,
-  entries: IndexEntries,
-): Promise<FillStep | null> {
-  const table = ownTable(db, name);
-  const { index, positionRow, prefix } = entries;
-  try {
-    const start = (await table.get(positionRow, entries.read))?.cells[0]!.value ?? '';
-    const rows = await table
-      .scan({ ...readOf([entries]), start, startInclusive: false, limit: FILL_ROWS })
-      .toArray();
-    const records = rows.filter(({ row }) => !equalBytes(row.subarray(0, prefix.length), prefix));
-    const puts = records.flatMap((one) =>
-      entryOf(entries, one).map((entry) => putOf(entry, one.row)),
-    );
-    await table.batch(puts);
-    if (rows.length === FILL_ROWS) {
-      await table.put(positionRow, { [tokenColumn(entries)]: rows.at(-1)!.row });
-      return { rows: records.length, isDone: false };
-    }
-    await alterTypes(db.admin, name, async (described) => {
-      const isBuilding = readIndexes(described).some(
-        ({ id, state }) => id === index.id && state === 'building',
-      );
-      const ready = { name: index.family, METADATA: AS_READY };
-      return { METADATA: {}, families: isBuilding ? [ready] : [] };
-    });
-    return { rows: records.length, isDone: true };
-  } catch (error) {
-    if (isOutdated(error)) return null;
-    throw error;
-  }
 }

@@ -2,6 +2,7 @@
 import { RealRandom } from '../../../io/index.ts';
 import { INDEXED_TYPES, INDEX_ATTRIBUTE, IllegalArgumentException } from '../../model/index.ts';
 import {
+  COMPLETE_ATTRIBUTE,
   FIRST_BUILD_ATTRIBUTE,
   TTL_FOREVER,
   TYPES_ATTRIBUTE,
@@ -135,6 +136,8 @@ export function withIndexes(
     const METADATA = {
       [INDEX_ATTRIBUTE]: isNew ? 'ready' : 'building',
       ...(!isNew && old === undefined && { [FIRST_BUILD_ATTRIBUTE]: 'true' }),
+      // Cellar sets it itself.
+      ...(isHBase && index.parts.length > 1 && { [COMPLETE_ATTRIBUTE]: 'true' }),
     };
     families.push({ name: entryFamilyOf(id), TTL, METADATA });
   }

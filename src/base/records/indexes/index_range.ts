@@ -2,7 +2,7 @@
  * Converts the bounds and lookup values of an index read to entry rows. Functions throw
  * IllegalArgumentException.
  */
-import { afterPrefix } from '../../cell/index.ts';
+import { compareBytes, lesserEnd } from '../../cell/index.ts';
 import { toError } from '../../../io/index.ts';
 import {
   BUILT_IN_CODECS,
@@ -13,48 +13,104 @@ import { requireArray, shown, toValueBytes } from '../../model/index.ts';
 import type { IndexEntries, IndexedColumn, ScanOptions } from '../../model/index.ts';
 import { encodingsOf } from '../../model/records/codecs.ts';
 import { refuseUnsetPrefix } from '../../front/reads.ts';
+import { VALUE_BOUNDS, directRange } from '../key_range.ts';
 import type { RecordSchema } from '../record_schema.ts';
 
-/**
- * Returns the scan options for a range of an index. Their bounds are entry rows without the index's
- * prefix. `encode` converts the caller's bound to one cell value for each leading field.
- */
-export function rangeOf<Bound>(
-  entries: IndexEntries,
-  given: Pick<ScanOptions, 'startInclusive' | 'stopInclusive' | 'reversed' | 'limit' | 'signal'> &
-    Partial<Record<'prefix' | 'start' | 'stop', Bound | undefined>>,
-  encode: (values: Bound) => readonly Uint8Array[],
-): ScanOptions {
+type Cells = readonly Uint8Array[];
+type Flags = Pick<
+  ScanOptions,
+  'startInclusive' | 'stopInclusive' | 'reversed' | 'limit' | 'signal'
+>;
+type ValueBound = (typeof VALUE_BOUNDS)[number];
+
+/** A range whose bounds are one cell value for each leading field. */
+export type CellRange = Flags & Partial<Record<'prefix' | 'start' | 'stop', Cells | undefined>>;
+export type GivenRange = Flags & Partial<Record<'prefix' | 'start' | 'stop' | ValueBound, unknown>>;
+
+export interface IndexRange {
+  /** The bounds are entry rows without the index's prefix. */
+  readonly scan: ScanOptions;
+  /** The number of leading fields that the read bounds. A record that lacks one is not in it. */
+  readonly bounded: number;
+}
+
+const NO_CELLS: Cells = [];
+
+/** Returns the range of a typed read, which also takes bounds by value. Throws as `directRange` does. */
+export function typedRangeOf(entries: IndexEntries, given: GivenRange): IndexRange {
   refuseUnsetPrefix(given);
-  const { prefix, start, stop, startInclusive = true, stopInclusive = false } = given;
-  const { reversed = false, limit, signal } = given;
+  const { startInclusive, stopInclusive, reversed, limit, signal } = given;
+  let bounded = 0;
+  const encode = (values: unknown): Cells | undefined => {
+    if (values === undefined) return undefined;
+    const cells = encodeBound(entries, values);
+    bounded = Math.max(bounded, cells.length);
+    return cells;
+  };
+  const [prefix, start, stop] = [encode(given.prefix), encode(given.start), encode(given.stop)];
+  const range = { prefix, start, stop, startInclusive, stopInclusive, reversed, limit, signal };
+  let isByValue = false;
+  for (const name of VALUE_BOUNDS) {
+    if (given[name] === undefined) continue;
+    Object.assign(range, { [name]: encode(given[name]) });
+    isByValue = true;
+  }
+  if (!isByValue && (start === undefined || stop === undefined))
+    return rangeOf(entries, range as CellRange);
+  const direct = directRange(range, {
+    descends: entries.columns.map(({ isDescending }) => isDescending),
+    rowOf: (parts) => entries.startOf(parts as Cells).subarray(ENTRY_PREFIX_LENGTH + 1),
+  });
+  return rangeOf(entries, direct as CellRange, bounded);
+}
+
+/** Returns the entry rows of a range, which bounds `boundedMin` fields at least. */
+export function rangeOf(
+  entries: IndexEntries,
+  given: CellRange,
+  boundedMin: number = 1,
+): IndexRange {
+  const { prefix = NO_CELLS, start = NO_CELLS, stop = NO_CELLS } = given;
+  const { startInclusive = true, stopInclusive = false, reversed = false, limit, signal } = given;
   for (const flag of [reversed, startInclusive, stopInclusive]) {
     if (typeof flag === 'boolean') continue;
     throw new IllegalArgumentException(
       `reversed, startInclusive and stopInclusive must be true or false, not ${shown(flag)}`,
     );
   }
-  const rowOf = (cells: readonly Uint8Array[]): Uint8Array =>
-    entries.startOf(cells).subarray(ENTRY_PREFIX_LENGTH);
-  const boundOf = (values: Bound | undefined, isAfter: boolean): Uint8Array | string => {
-    const cells = values === undefined ? [] : encode(values);
-    if (cells.length === 0) return '';
-    return isAfter ? afterPrefix(rowOf(cells)) : rowOf(cells);
-  };
-  return {
+  const bounded = Math.max(1, boundedMin, prefix.length, start.length, stop.length);
+  // The records that lack the next field come last, so the read need not pass their entries.
+  const endOf = (cells: Cells, first?: Uint8Array): Uint8Array =>
+    cells.length > 0 && cells.length < bounded
+      ? entries.startOf([...cells, null])
+      : entries.endOf(cells, first);
+  const lower = reversed ? stop : start;
+  const upper = reversed ? start : stop;
+  let from = entries.startOf(prefix);
+  let to = endOf(prefix, from);
+  if (lower.length > 0) {
+    const isInclusive = reversed ? stopInclusive : startInclusive;
+    const row = isInclusive ? entries.startOf(lower) : entries.endOf(lower);
+    if (compareBytes(row, from) > 0) from = row;
+  }
+  if (upper.length > 0) {
+    const isInclusive = reversed ? startInclusive : stopInclusive;
+    to = lesserEnd(to, isInclusive ? endOf(upper) : entries.startOf(upper));
+  }
+  const scan = {
     reversed,
     limit,
     signal,
-    prefix: rowOf(prefix === undefined ? [] : encode(prefix)),
-    start: boundOf(start, startInclusive === reversed),
+    start: (reversed ? to : from).subarray(ENTRY_PREFIX_LENGTH),
     startInclusive: !reversed,
-    stop: boundOf(stop, stopInclusive !== reversed),
+    stop: (reversed ? from : to).subarray(ENTRY_PREFIX_LENGTH),
     stopInclusive: reversed,
   } as ScanOptions;
+  return { scan, bounded };
 }
 
 /** Returns the leading values of a bound as their cells hold them. */
-export function encodeBound(entries: IndexEntries, values: unknown): Uint8Array[] {
+function encodeBound(entries: IndexEntries, values: unknown): Uint8Array[] {
   return encodeEach(entries, values, 0, (value, { type }) =>
     Buffer.from(toValueBytes(BUILT_IN_CODECS.get(type)!.encode(value))),
   );

@@ -1,6 +1,6 @@
 /** Compares an index with its records. */
 import { equalBytes } from '../../cell/index.ts';
-import { IndexNotReadyException } from '../../model/index.ts';
+import { IndexNotReadyException, incompleteIndexesOf } from '../../model/index.ts';
 import type {
   IndexEntries,
   PortableConnection,
@@ -11,14 +11,13 @@ import type {
 import type { OnProgress } from './index_admin.ts';
 import { openReads } from './index_view.ts';
 import { KnownIndexes } from './known_indexes.ts';
+import { pagesOf } from './record_places.ts';
 import { ownTable } from '../own_table.ts';
 
-const VERIFY_ROWS = 1000;
-
 interface IndexReport {
-  /** The rows that have all fields of the index. */
+  /** The rows that have the first field of the index. */
   readonly records: number;
-  /** Those among them that lack their entry. Reads through the index would miss them. */
+  /** Those among them that lack their entry, and that reads through the index would miss. */
   readonly missing: number;
   /** The entries that no record needs. Reads ignore them. */
   readonly stale: number;
@@ -31,14 +30,16 @@ export async function verifyIndex(
   name: string,
   onProgress?: OnProgress,
 ): Promise<IndexReport> {
-  const entries = KnownIndexes.of(db, table, await db.admin.describeTable(table)).entriesOf(name);
+  const described = await db.admin.describeTable(table);
+  const entries = KnownIndexes.of(db, table, described).entriesOf(name);
+  const isIncomplete = incompleteIndexesOf(described).some((one) => one.name === name);
   if (entries.index.state !== 'ready')
     throw new IndexNotReadyException(
       `Cannot verify index ${name} of table ${table}: it is ${entries.index.state}`,
     );
   const reads = await openReads(ownTable(db, table) as Table, undefined);
   try {
-    let [records, missing, found] = [0, 0, 0];
+    let [records, entered, missing, found] = [0, 0, 0, 0];
     const columns = entries.columns.map((column) => column.name);
     for await (const page of pagesOf(reads, { columns })) {
       const whole = page.filter((record) => entries.rowOfRecord(record) !== null);
@@ -56,29 +57,37 @@ export async function verifyIndex(
         );
       }
       records += whole.length;
-      missing += lacking.length;
+      entered += whole.length - lacking.length;
+      // The reads of an incomplete index find these among the records.
+      missing += lacking.filter(
+        (record) => !isIncomplete || !entries.valuesOf(record).includes(null),
+      ).length;
       onProgress?.({ index: name, records, isDone: false });
     }
     const all = { ...entries.read, prefix: entries.startOf([]) };
-    for await (const page of pagesOf(reads, all)) for (const entry of page) found += entry.size;
-    return { records, missing, stale: Math.max(0, found - records + missing) };
+    for await (const page of pagesOf(reads, all)) {
+      for (const entry of page) found += entry.size;
+      found -= await countSpares(reads, entries, page);
+    }
+    return { records, missing, stale: Math.max(0, found - entered) };
   } finally {
     reads.release();
   }
 }
 
-async function* pagesOf(reads: SteadyReads, options: object): AsyncGenerator<Result[]> {
-  for (let start: Uint8Array | string = ''; ;) {
-    const page: Result[] = await reads.scan({
-      ...options,
-      start,
-      startInclusive: false,
-      limit: VERIFY_ROWS,
-    });
-    yield page;
-    if (page.length < VERIFY_ROWS) return;
-    start = page.at(-1)!.row;
-  }
+/** Returns how many of these entries are spare ones, which their records may yet need. */
+async function countSpares(
+  reads: SteadyReads,
+  entries: IndexEntries,
+  page: readonly Result[],
+): Promise<number> {
+  const candidates = page.filter(({ row }) => entries.mayLack(row));
+  if (candidates.length === 0) return 0;
+  const records = await reads.getMany(
+    candidates.map(({ firstValue }) => firstValue),
+    { columns: entries.columns.map(({ name }) => name) },
+  );
+  return candidates.filter(({ row }, i) => records[i] && entries.isSpareOf(row, records[i])).length;
 }
 
 async function withoutEntry(

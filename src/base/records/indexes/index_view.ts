@@ -14,7 +14,9 @@ import type { RecordSchema } from '../record_schema.ts';
 import { namingOperation } from '../../front/watched_promise.ts';
 import { PagedScanner } from '../../front/scanner.ts';
 import { PARTS, partsOf } from '../../front/transaction_table.ts';
-import { encodeBound, encodeLookup, rangeOf } from './index_range.ts';
+import { VALUE_BOUNDS } from '../key_range.ts';
+import { encodeLookup, rangeOf, typedRangeOf } from './index_range.ts';
+import type { GivenRange, IndexRange } from './index_range.ts';
 import { IndexWalk, checkedRecords, steadyReadsOf, type RecordRead } from './index_walk.ts';
 import type { KnownIndexes } from './known_indexes.ts';
 
@@ -22,19 +24,20 @@ const GET_NAMES: ReadonlySet<string> = new Set(['where', 'select', 'asOf']);
 const SCAN_NAMES: ReadonlySet<string> = new Set([
   ...GET_NAMES,
   ...['prefix', 'start', 'startInclusive', 'stop', 'stopInclusive', 'reversed', 'limit', 'signal'],
+  ...VALUE_BOUNDS,
 ]);
 const PAGE_NAMES: ReadonlySet<string> = new Set([...SCAN_NAMES, 'cursor']);
 
 type Given = Omit<ScanOptions, 'prefix' | 'start' | 'stop'> &
-  Partial<Record<'prefix' | 'start' | 'stop' | 'where' | 'select', unknown>> &
+  GivenRange &
+  Partial<Record<'where' | 'select', unknown>> &
   Pick<PageOptions, 'cursor'>;
 type Read<T> = (reads: SteadyReads, entries: IndexEntries) => T | Promise<T>;
 
 /** A checked call. */
 export interface IndexQuery<Plan = RecordRead> {
   readonly plan: Plan;
-  /** The bounds are entry rows without the index's prefix. */
-  readonly range: ScanOptions;
+  readonly range: IndexRange;
   readonly asOf: AsOf | undefined;
 }
 
@@ -67,15 +70,15 @@ export class IndexView {
       const lookups = encodeLookup(shape, values, this.#schema);
       const first = ([record]: Result[]): unknown => (record ? plan.decoder.toRow(record) : null);
       return this.#read(asOf, (reads, entries) => {
-        const rows = lookups.map((cells) => entries.startOf(cells));
         if (entries.index.isUnique) {
+          const rows = lookups.map((cells) => entries.startOf(cells));
           const found = reads.getMany(rows, entries.read);
           return andThen(
             andThen(found, (all) => checkedRecords(reads, entries, all, plan)),
             first,
           );
         }
-        return firstOfAny(reads, entries, rows, plan).then(first);
+        return firstOfAny(reads, entries, lookups, plan).then(first);
       });
     });
   }
@@ -84,9 +87,11 @@ export class IndexView {
     const { table } = this.#schema;
     if ('check' in this.#source) {
       const { plan, range, asOf } = naming(table, () => this.#query(given, SCAN_NAMES));
-      const spec = naming(table, () => normalizeScan(range));
+      const spec = naming(table, () => normalizeScan(range.scan));
       const read: Read<unknown[]> = async (reads, entries) =>
-        (await new IndexWalk(reads, entries, spec, plan).toArray()).map(plan.decoder.toRow);
+        (await new IndexWalk(reads, entries, spec, range.bounded, plan).toArray()).map(
+          plan.decoder.toRow,
+        );
       return asScan(namingOperation(table, () => this.#read(asOf, read)));
     }
     let query: IndexQuery<ReadPlan>;
@@ -105,10 +110,10 @@ export class IndexView {
 
   page(given?: Given): Promise<unknown> {
     return this.#call(() => {
-      const { plan, range, asOf } = this.#query(given, PAGE_NAMES);
-      const options = { cursor: given?.cursor, ...range };
-      return this.#read(asOf, (reads, entries) =>
-        readIndexPage(reads, entries, options, plan, plan.decoder.toRow),
+      const query = this.#query(given, PAGE_NAMES);
+      const cursor = given?.cursor;
+      return this.#read(query.asOf, (reads, entries) =>
+        readIndexPage(reads, entries, query, cursor, query.plan.decoder.toRow),
       );
     });
   }
@@ -116,9 +121,9 @@ export class IndexView {
   count(given?: Given): Promise<number> {
     return this.#call(() => {
       const { plan, range, asOf } = this.#query(given, SCAN_NAMES, []);
-      const spec = normalizeScan(range);
+      const spec = normalizeScan(range.scan);
       return this.#read(asOf, async (reads, entries) => {
-        const walk = new IndexWalk(reads, entries, spec, plan);
+        const walk = new IndexWalk(reads, entries, spec, range.bounded, plan);
         let count = 0;
         do count += (await walk.next()).length;
         while (!walk.isDone);
@@ -177,21 +182,20 @@ export class IndexView {
   ): IndexQuery<ReadPlan> {
     const { plan, asOf } = this.#plan(given, names, selected);
     const entries = this.#known.entriesOf(this.#name);
-    const range = rangeOf(entries, given ?? {}, (values) => encodeBound(entries, values));
-    return { plan, range, asOf };
+    return { plan, range: typedRangeOf(entries, given ?? {}), asOf };
   }
 }
 
-/** Returns the first record under the first of these rows that has one, as a list. */
+/** Returns the first record with the first of these lists of values that has one, as a list. */
 async function firstOfAny(
   reads: SteadyReads,
   entries: IndexEntries,
-  rows: readonly Uint8Array[],
+  lookups: readonly Uint8Array[][],
   plan: RecordRead,
 ): Promise<Result[]> {
-  for (const row of rows) {
-    const range = normalizeScan({ prefix: row.subarray(ENTRY_PREFIX_LENGTH), limit: 1 });
-    const found = await new IndexWalk(reads, entries, range, plan).toArray();
+  for (const prefix of lookups) {
+    const { scan, bounded } = rangeOf(entries, { prefix, limit: 1 });
+    const found = await new IndexWalk(reads, entries, normalizeScan(scan), bounded, plan).toArray();
     if (found.length > 0) return found;
   }
   return [];
@@ -242,16 +246,16 @@ function releasing<T>(reads: SteadyReads, read: () => T | Promise<T>): T | Promi
 export function readIndexPage<Row>(
   reads: SteadyReads,
   entries: IndexEntries,
-  range: ScanOptions & Pick<PageOptions, 'cursor'>,
-  plan: RecordRead,
+  { plan, range: { scan, bounded } }: Omit<IndexQuery, 'asOf'>,
+  cursor: PageOptions['cursor'],
   decode: (record: Result) => Row,
   bytesMax: number = Infinity,
 ): ReturnType<typeof readPage<Row>> {
   return readPage(
-    (part) => new IndexWalk(reads, entries, normalizeScan(part), plan).toArray(bytesMax),
-    range,
+    (part) => new IndexWalk(reads, entries, normalizeScan(part), bounded, plan).toArray(bytesMax),
+    { cursor, ...scan },
     decode,
-    (record) => entries.rowOfRecord(record)!.subarray(ENTRY_PREFIX_LENGTH),
+    (record) => entries.placeOf(record)!.subarray(ENTRY_PREFIX_LENGTH),
     bytesMax,
   );
 }
@@ -263,7 +267,7 @@ export function scanIndex(
   name: string,
   { plan, range, asOf }: IndexQuery,
 ): PagedScanner {
-  const spec: ScanSpec = normalizeScan(range);
+  const spec: ScanSpec = normalizeScan(range.scan);
   let reads: SteadyReads | null = null;
   let walk: IndexWalk | null = null;
   let isClosed = false;
@@ -276,12 +280,12 @@ export function scanIndex(
   const beginPinned = async (entries: IndexEntries): Promise<Result[]> => {
     release();
     reads = await openReads(table, asOf);
-    return (walk = new IndexWalk(reads, entries, spec, plan)).next();
+    return (walk = new IndexWalk(reads, entries, spec, range.bounded, plan)).next();
   };
   const begin = async (entries: IndexEntries): Promise<Result[]> => {
     walk = null;
     const readWhole = (local: SteadyReads): Promise<Result[]> =>
-      new IndexWalk(local, entries, spec, plan).toArray();
+      new IndexWalk(local, entries, spec, range.bounded, plan).toArray();
     const records = await locallyOr(table, asOf, readWhole, () => beginPinned(entries));
     isWhole = walk === null;
     return records;

@@ -1,11 +1,12 @@
 /** Reads records through the entries of an index, and checks each entry against its record. */
 import { compareBytes } from '../../cell/index.ts';
-import { andThen } from '../../../io/index.ts';
+import { StoreException, andThen } from '../../../io/index.ts';
 import { justAfter } from '../../model/index.ts';
 import type { IndexEntries, PortableTable, Result, ScanSpec } from '../../model/index.ts';
 import type { SteadyReads } from '../../model/index.ts';
 import { countUpTo } from '../pages.ts';
 import type { ReadPlan } from '../record_reads.ts';
+import { RecordPlaces } from './record_places.ts';
 
 /** What is read of each record, and which rows count as records. */
 export interface RecordRead {
@@ -32,12 +33,16 @@ export function steadyReadsOf(
   };
 }
 
-/** Returns the records that these entries name and that still have the entries' values. */
+/**
+ * Returns the records that these entries name, that still have the entries' values, and that lack none
+ * of the first `bounded` fields.
+ */
 export function checkedRecords(
   reads: SteadyReads,
   entries: IndexEntries,
   found: readonly (Result | null)[],
-  { options, decoder }: RecordRead,
+  plan: RecordRead,
+  bounded: number = entries.columns.length,
 ): Result[] | Promise<Result[]> {
   const rows: Uint8Array[] = [];
   const keys: Uint8Array[] = [];
@@ -47,22 +52,35 @@ export function checkedRecords(
       keys.push(key);
     }
   }
+  return readCurrent(reads, entries, rows, keys, plan, bounded);
+}
+
+function readCurrent(
+  reads: SteadyReads,
+  entries: IndexEntries,
+  rows: readonly Uint8Array[],
+  keys: readonly Uint8Array[],
+  { options, decoder }: RecordRead,
+  bounded: number,
+): Result[] | Promise<Result[]> {
   if (keys.length === 0) return [];
   const isCurrent = (record: Result | null, i: number): record is Result => {
     if (record === null || decoder.keeps?.(record) === false) return false;
-    return entries.isEntryOf(rows[i]!, record, keys[i]!);
+    return entries.isEntryOf(rows[i]!, record, keys[i]!, bounded);
   };
   return andThen(reads.getMany(keys, options), (records) => records.filter(isCurrent));
 }
 
 /**
  * Reads a range of an index in steps. The bounds of `range` omit the index's prefix, so that a
- * cursor outlasts a rebuild.
+ * cursor outlasts a rebuild. If the range may hold records that an incomplete index lacks, it reads
+ * the table in place of the entries.
  */
 export class IndexWalk {
   readonly #reads: SteadyReads;
   readonly #entries: IndexEntries;
   readonly #plan: RecordRead;
+  readonly #bounded: number;
   readonly #isReversed: boolean;
   readonly #signal: AbortSignal | undefined;
   #from: Uint8Array;
@@ -70,8 +88,19 @@ export class IndexWalk {
   #left: number;
   /** Grows while entries are stale or fail the conditions. */
   #stepRowsMin = 1;
+  #places: RecordPlaces | null;
 
-  constructor(reads: SteadyReads, entries: IndexEntries, range: ScanSpec, plan: RecordRead) {
+  /** `bounded` is that of `IndexRange`. */
+  constructor(
+    reads: SteadyReads,
+    entries: IndexEntries,
+    range: ScanSpec,
+    bounded: number,
+    plan: RecordRead,
+  ) {
+    const mayLack = !entries.index.isComplete && bounded < entries.columns.length;
+    this.#places = mayLack ? new RecordPlaces(reads, entries) : null;
+    this.#bounded = bounded;
     this.#reads = reads;
     this.#entries = entries;
     this.#plan = plan;
@@ -91,22 +120,57 @@ export class IndexWalk {
     this.#signal?.throwIfAborted();
     if (this.isDone) return [];
     const limit = Math.min(Math.max(this.#left, this.#stepRowsMin), rowsMax, STEP_ROWS_MAX);
+    if (this.#places !== null) return this.#nextFromRecords(this.#places, limit);
+    let found: Result[];
+    try {
+      found = await this.#scan(limit, this.#bounded < this.#entries.columns.length);
+    } catch (error) {
+      if (!(error instanceof StoreException) || error.code !== 'IndexNotReadyException')
+        throw error;
+      // This throws too, unless the index is merely incomplete.
+      await this.#scan(1, false);
+      this.#places = new RecordPlaces(this.#reads, this.#entries);
+      return this.#nextFromRecords(this.#places, limit);
+    }
+    const records = await checkedRecords(
+      this.#reads,
+      this.#entries,
+      found,
+      this.#plan,
+      this.#bounded,
+    );
+    return this.#advance(found, records, limit);
+  }
+
+  #scan(limit: number, needsCompleteIndex: boolean): Promise<Result[]> {
     const { columns } = this.#entries.read;
     const [from, to] = [this.#from, this.#to];
-    const found = await this.#reads.scan(
+    return this.#reads.scan(
       this.#isReversed
         ? {
             columns,
             limit,
+            needsCompleteIndex,
             reversed: true,
             start: to,
             startInclusive: false,
             stop: from,
             stopInclusive: true,
           }
-        : { columns, limit, start: from, stop: to },
+        : { columns, limit, needsCompleteIndex, start: from, stop: to },
     );
-    const records = await checkedRecords(this.#reads, this.#entries, found, this.#plan);
+  }
+
+  async #nextFromRecords(places: RecordPlaces, limit: number): Promise<Result[]> {
+    const range = { from: this.#from, to: this.#to, reversed: this.#isReversed };
+    const found = await places.take({ ...range, signal: this.#signal }, limit);
+    const [rows, keys] = [found.map(({ row }) => row), found.map(({ key }) => key)];
+    const records = readCurrent(this.#reads, this.#entries, rows, keys, this.#plan, this.#bounded);
+    return this.#advance(found, await records, limit);
+  }
+
+  /** Moves past the entries of a step that has asked for `limit`, and returns its records. */
+  #advance(found: readonly { row: Uint8Array }[], records: Result[], limit: number): Result[] {
     if (records.length < found.length) this.#stepRowsMin = 2 * limit;
     if (records.length > this.#left) records.length = this.#left;
     this.#left = found.length < limit ? 0 : this.#left - records.length;

@@ -40,8 +40,7 @@ export class KnownIndexes {
     this.db = db;
     this.table = table.name;
     this.#keyed = table;
-    for (const index of saved.filter(({ name }) => names.includes(name)))
-      this.#readable.set(index.name, new IndexEntries(this.#keyed, index));
+    for (const index of saved.filter(({ name }) => names.includes(name))) this.#setReadable(index);
     this.#take(saved);
   }
 
@@ -115,14 +114,19 @@ export class KnownIndexes {
       const known = this.#readable.get(index.name)?.index;
       if (known === undefined || index.state !== 'ready' || !isSameDefinition(known, index))
         continue;
-      if (known.id !== index.id || known.state !== 'ready')
-        this.#readable.set(index.name, new IndexEntries(this.#keyed, index));
+      if (known.id !== index.id || known.state !== 'ready') this.#setReadable(index);
     }
     const built =
       isOnHBase(this.db) && !isNativeToCellar(this.db)
         ? saved.filter(({ state }) => state !== 'unbuilt')
         : [];
     this.maintained = built.map((index) => new IndexEntries(this.#keyed, index));
+  }
+
+  /** Cellar reports an incomplete index to each read. Of Apache HBase, only the descriptor does. */
+  #setReadable(index: SavedIndex): void {
+    const isComplete = index.isComplete || !isOnHBase(this.db);
+    this.#readable.set(index.name, new IndexEntries(this.#keyed, { ...index, isComplete }));
   }
 
   #notReady(wanted: SavedIndex, cause?: unknown): Error {

@@ -3,6 +3,7 @@ import { toError } from '../../../io/index.ts';
 import { IllegalArgumentException, encodeShown, splitParts } from '../../model/index.ts';
 import type { IndexEntries, Page, PortableConnection, Result } from '../../model/index.ts';
 import type { ScanOptions, Scanner, Table } from '../../model/index.ts';
+import { refuseUnsetPrefix } from '../../front/reads.ts';
 import { rowFilterOf } from '../value_filters.ts';
 import { rangeOf } from './index_range.ts';
 import { openReads, readIndexPage, scanIndex, type IndexQuery } from './index_view.ts';
@@ -51,12 +52,16 @@ export class UntypedIndex {
     bytesMax: number,
   ): Promise<Page<Result>> {
     const { plan, range, asOf } = this.#query(given);
-    const options = { cursor: given.cursor, ...range };
     return this.#known.use(this.#name, async (entries) => {
       const reads = await openReads(this.#table, asOf);
-      return readIndexPage(reads, entries, options, plan, (row) => row, bytesMax).finally(() =>
-        reads.release(),
-      );
+      return readIndexPage(
+        reads,
+        entries,
+        { plan, range },
+        given.cursor,
+        (row) => row,
+        bytesMax,
+      ).finally(() => reads.release());
     });
   }
 
@@ -66,7 +71,11 @@ export class UntypedIndex {
       throw new IllegalArgumentException('With an index, a filter must pass or drop whole rows');
     const entries = this.#known.entriesOf(this.#name);
     const options = { ...(filter && { filter }), ...(versions && { versions }) } as ScanOptions;
-    const range = rangeOf(entries, bounds, (text: string) => parseValues(entries, text));
+    refuseUnsetPrefix(bounds);
+    const [prefix, start, stop] = [bounds.prefix, bounds.start, bounds.stop].map((text) =>
+      text === undefined ? undefined : parseValues(entries, text),
+    );
+    const range = rangeOf(entries, { ...bounds, prefix, start, stop });
     return { plan: { options, decoder: { keeps: null } }, range, asOf };
   }
 }

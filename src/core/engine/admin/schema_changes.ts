@@ -54,6 +54,7 @@ import {
 import { buildAlterEdits, buildCreateEdits, buildDropEdits, tableRecordOf } from './table_edits.ts';
 import { filesBeforeHorizon, purgesOf, withHorizons, withoutHorizons } from './expiry_horizons.ts';
 import { checkIndexChange } from './index_changes.ts';
+import { withKnownCompleteness } from './index_completeness.ts';
 import { refuseNewFaults } from './schema_faults.ts';
 import type { NewTable, TableEditSources } from './table_edits.ts';
 
@@ -91,6 +92,8 @@ interface AlterOptions {
   /** The families that get a new index, which a prepared transaction's cells would bypass. */
   readonly indexed?: readonly FamilyState[];
   readonly liftsHorizons?: boolean;
+  /** Whether the indexes in these families become complete or incomplete. */
+  readonly completeness?: ReadonlyMap<string, boolean>;
 }
 
 /** Tables that are dropped and created in one commit. */
@@ -109,6 +112,8 @@ export class SchemaChanges {
   readonly #lifts = new Mutex();
   /** Runs with the table's write barrier closed. */
   dropGuard: DropGuard = () => Promise.resolve();
+  /** Is called once a table has been placed, altered or enabled. It must not throw. */
+  onDescribed: (table: TableState) => void = () => undefined;
 
   constructor(deps: SchemaDependencies) {
     this.#deps = deps;
@@ -165,7 +170,8 @@ export class SchemaChanges {
   }
 
   async createTable(spec: TableSpec): Promise<void> {
-    const schema = withoutHorizons(parseTable(spec, this.#defaults));
+    const parsed = withoutHorizons(parseTable(spec, this.#defaults));
+    const schema = withKnownCompleteness(null, parsed, undefined);
     this.#checkChange(null, schema);
     checkIndexChange(null, schema);
     const startKeys = ['', ...splitKeysOf(spec)].map(toKey);
@@ -248,6 +254,8 @@ export class SchemaChanges {
         return { edits: [...drops, ...creations, ...further] };
       },
     });
+    for (const table of created.flatMap(({ schema }) => deps.catalog.find(schema.name) ?? []))
+      this.onDescribed(table);
     const forgotten = dropped.filter((table) => !kept.has(table));
     if (forgotten.length > 0) await deps.freeLogIfFull();
     for (const table of forgotten) {
@@ -369,6 +377,23 @@ export class SchemaChanges {
     });
   }
 
+  /** Marks an index as incomplete, which also starts its completion anew. */
+  markIncomplete(table: TableState, family: string): Promise<void> {
+    return this.inOrder(() => this.#setCompleteness(table, family, false));
+  }
+
+  /** Ends a completion, unless the table has been altered since `describedTso`, when it began. */
+  markComplete(table: TableState, family: string, describedTso: bigint): Promise<void> {
+    return this.inOrder(async () => {
+      if (table.describedTso === describedTso) await this.#setCompleteness(table, family, true);
+    });
+  }
+
+  async #setCompleteness(table: TableState, family: string, isComplete: boolean): Promise<void> {
+    if (table.current.droppedTso !== null) return;
+    await this.#alter(table, table.schema, { completeness: new Map([[family, isComplete]]) });
+  }
+
   async alterTable(spec: TableSpec): Promise<void> {
     await this.redescribe(spec.name, (old) =>
       alterSchema(old, { ...spec, name: old.name }, this.#defaults),
@@ -394,10 +419,11 @@ export class SchemaChanges {
 
   async #alter(
     table: TableState,
-    schema: TableSchema,
-    { force = false, indexed = [], liftsHorizons = false }: AlterOptions = {},
+    given: TableSchema,
+    { force = false, indexed = [], liftsHorizons = false, completeness }: AlterOptions = {},
   ): Promise<void> {
     const { manifest, past, installer } = this.#deps;
+    const schema = withKnownCompleteness(table.schema, given, completeness);
     this.#checkChange(table.schema, schema);
     const names = new Set(schema.families.map(({ name }) => name));
     const leaving = table.families.filter(({ settings }) => !names.has(settings.name));
@@ -423,6 +449,7 @@ export class SchemaChanges {
         return { edits: keepsHistory ? edits : [...edits, past.floors.raise(table.id, tso)] };
       },
     });
+    this.onDescribed(table);
   }
 
   /**
@@ -459,6 +486,7 @@ export class SchemaChanges {
           return { edits: [put('table', { ...tableRecordOf(manifest, table), enabled })] };
         },
       });
+      this.onDescribed(table);
     });
   }
 }

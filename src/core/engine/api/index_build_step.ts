@@ -30,6 +30,8 @@ const SHORT_STEPS = 8;
 const REST_MS_MAX = 50;
 const COMMIT_OPTIONS = { durability: ASYNC_WAL, nonce: null, label: null, timing: NATIVE_TIMING };
 
+type WorkOn = (keys: readonly Uint8Array[]) => Pick<Fill, 'keys' | 'completes' | 'position'>;
+
 export class BuildStep {
   readonly table: TableState;
   readonly #engine: RegionServer;
@@ -73,6 +75,10 @@ export class BuildStep {
 
   get isReady(): boolean {
     return this.#currentIndex?.entries.index.state === 'ready';
+  }
+
+  get isIncomplete(): boolean {
+    return this.isReady && this.#currentIndex?.entries.index.isComplete === false;
   }
 
   get #currentIndex(): MaintainedIndex | undefined {
@@ -120,10 +126,23 @@ export class BuildStep {
    * Gives the records that `read` has returned their entries. A refresh passes `duplicates`, and a
    * build saves its position. Throws as `IndexHost#fillIndex` does.
    */
-  async fill(scanned: readonly Result[], duplicates?: Duplicate[]): Promise<void> {
-    const all = scanned.map(({ row }) => row);
-    const workOn = (keys: readonly Uint8Array[]): Pick<Fill, 'keys' | 'position'> =>
+  fill(scanned: readonly Result[], duplicates?: Duplicate[]): Promise<void> {
+    const workOn: WorkOn = (keys) =>
       duplicates === undefined ? { keys, position: keys.at(-1)! } : { keys };
+    return this.#fill(scanned, workOn, duplicates);
+  }
+
+  /** As `fill`, for the entries that an incomplete index may lack. The position follows `mark`. */
+  complete(scanned: readonly Result[], mark: Uint8Array): Promise<void> {
+    return this.#fill(scanned, (keys) => ({
+      keys,
+      completes: true,
+      position: Buffer.concat([mark, keys.at(-1)!]),
+    }));
+  }
+
+  async #fill(scanned: readonly Result[], workOn: WorkOn, duplicates?: Duplicate[]): Promise<void> {
+    const all = scanned.map(({ row }) => row);
     try {
       if (await this.#commit({ ...workOn(all), scanned })) return;
     } catch (error) {

@@ -1,5 +1,5 @@
-/** Builds an index, or rebuilds it in place, step by step. Any number of callers may overlap. */
-import { NO_BYTES } from '../../../base/cell/index.ts';
+/** Builds, completes or rebuilds an index, step by step. Any number of callers may overlap. */
+import { NO_BYTES, equalBytes } from '../../../base/cell/index.ts';
 import type {
   Duplicate,
   FillStep,
@@ -21,6 +21,42 @@ export function fillIndex(
     if (records.length === 0) await engine.schema.markIndexReady(step.table, family);
     else await step.fill(records);
     return { rows: records.length, isDone: step.isReady };
+  });
+}
+
+/**
+ * Implements `IndexHost#completeIndex`. A pass belongs to one descriptor, and starts again with the
+ * next, because an alter may have made the records behind it lack entries.
+ */
+export function completeIndex(
+  engine: RegionServer,
+  name: string,
+  family: string,
+): Promise<FillStep | null> {
+  return BuildStep.run(engine, name, family, async (step) => {
+    const { table } = step;
+    const said = (): boolean | undefined =>
+      table.families[table.knownFamilyIndex(family)]?.settings.isCompleteIndex;
+    if (!step.isIncomplete) return { rows: 0, isDone: true };
+    engine.catalog.writable(name);
+    if (said() === undefined) {
+      // From here on, no earlier release opens the store and writes behind the saved position.
+      await engine.schema.markIncomplete(table, family);
+      return { rows: 0, isDone: false };
+    }
+    const { describedTso } = table;
+    const mark = Buffer.alloc(8);
+    mark.writeBigUInt64BE(describedTso);
+    const saved = await step.savedPosition();
+    const isOwn = equalBytes(saved.subarray(0, mark.length), mark);
+    const after = isOwn ? saved.subarray(mark.length) : NO_BYTES;
+    const records = await step.read({ among: 'records', after });
+    if (records.length > 0) await step.complete(records, mark);
+    else {
+      await engine.syncCommits();
+      await engine.schema.markComplete(table, family, describedTso);
+    }
+    return { rows: records.length, isDone: !step.isIncomplete };
   });
 }
 

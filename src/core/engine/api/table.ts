@@ -94,7 +94,7 @@ import { ByteRows } from '../write/rows.ts';
 import { runBatch } from './batch.ts';
 import type { BatchTarget } from './batch.ts';
 import { explainRead } from './explain.ts';
-import { fillIndex, refreshIndex } from './index_builds.ts';
+import { completeIndex, fillIndex, refreshIndex } from './index_builds.ts';
 import { ReadPointReads } from './index_host.ts';
 import { openScan } from './scanner.ts';
 
@@ -501,6 +501,11 @@ export class EmbeddedTable implements Table, IndexHost {
   /** @internal */
   fillIndex(family: string): Promise<FillStep | null> {
     return this.#paced(this.#engine.track(() => fillIndex(this.#engine, this.name, family)));
+  }
+
+  /** @internal */
+  completeIndex(family: string): Promise<FillStep | null> {
+    return this.#paced(this.#engine.track(() => completeIndex(this.#engine, this.name, family)));
   }
 
   /** @internal */

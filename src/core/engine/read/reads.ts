@@ -450,6 +450,7 @@ export class Reads {
     region.readRequests++;
     const seen = this.#past.seenAt(table, region, joinHalves(moment.high, moment.low));
     checkFamilies(seen.table, range, seen.region);
+    if (spec.needsCompleteIndex === true) checkComplete(seen.table, range, seen.region);
     const { stores, current } = seen.region;
     const cut = withoutEntries(range, stores);
     // Row cursors may open cell cursors many times, and a long list is slow to build.
@@ -589,6 +590,15 @@ function checkFamilies(table: ReadableTable, spec: ReadSpec, region?: ReadableRe
     if ((region?.stores[at]?.settings.index ?? 'ready') === 'ready') continue;
     throw new IndexNotReadyException(`The index in family ${family} of ${table.name} is not ready`);
   }
+}
+
+/** Throws IndexNotReadyException unless the scan's family holds a complete index. */
+function checkComplete(table: ReadableTable, { families }: ReadSpec, region: ReadableRegion): void {
+  const family = families?.[0]?.family ?? '';
+  if (region.stores[table.familyIndex(family)]?.settings.isCompleteIndex !== true)
+    throw new IndexNotReadyException(
+      `The index in family ${family} of ${table.name} is incomplete`,
+    );
 }
 
 /** A scan sees the entries of an index only if it names their family. */

@@ -3,7 +3,7 @@ import { TYPE_PUT, rowIn } from '../../../base/cell/index.ts';
 import type { MutationBuffer } from '../../../storage/region/index.ts';
 import { covers } from '../state/table_indexes.ts';
 import type { TableIndexes, WatchedColumn } from '../state/table_indexes.ts';
-import { EntryCells } from '../write/entry_cells.ts';
+import { EntryCells, sparesOf } from '../write/entry_cells.ts';
 import { addErasure, changeOf, isOfVersion, valuesOf, versionOf } from '../write/index_values.ts';
 import type { Version } from '../write/index_values.ts';
 
@@ -38,10 +38,12 @@ export class NewEntries {
     for (const index of indexes.all) {
       const versions = index.columns.map((at) => this.#versions[at]!);
       const values = valuesOf(versions);
-      if (values.includes(null)) continue;
+      if (values[0] === null) continue;
       const row = index.entries.storedRowOf(values, key);
       if (row === null) return false;
       this.#cells.put(entries, index, row, key, versions);
+      for (const spare of sparesOf(index, key, versions))
+        this.#cells.put(entries, index, spare.row, key, spare.versions);
     }
     return true;
   }

@@ -17,7 +17,7 @@ import {
   readIndexes,
   recordFamiliesOf,
 } from '../../../base/model/index.ts';
-import { horizonOf } from '../../../base/model/index.ts';
+import { TTL_FOREVER, familySettings, horizonOf } from '../../../base/model/index.ts';
 import type { ReadSpec, TableSchema } from '../../../base/model/index.ts';
 import type { MutationBuffer } from '../../../storage/region/index.ts';
 
@@ -31,6 +31,8 @@ export interface WatchedColumn {
   readonly qualifier: Uint8Array;
   /** The bytes between the row and the timestamp in its keys. */
   readonly keyBytes: Uint8Array;
+  /** An index has it after its first column. */
+  readonly isLater: boolean;
 }
 
 export interface MaintainedIndex {
@@ -40,6 +42,8 @@ export interface MaintainedIndex {
   readonly familyBytes: Uint8Array;
   /** The position of each part in `TableIndexes#columns`. */
   readonly columns: readonly number[];
+  /** The family of its columns has a TTL. */
+  readonly hasFamilyTtl: boolean;
   /** Reads its entries. */
   readonly spec: ReadSpec;
 }
@@ -66,7 +70,10 @@ export class TableIndexes {
   private constructor(schema: TableSchema, indexes: readonly IndexEntries[]) {
     const indexOf = (name: string): number => schema.families.findIndex((one) => one.name === name);
     const columns: WatchedColumn[] = [];
-    const positionOf = ({ family, qualifier }: IndexEntries['columns'][number]): number => {
+    const later = new Set(
+      indexes.flatMap((one) => one.columns.slice(1).map(({ column }) => column)),
+    );
+    const positionOf = ({ column, family, qualifier }: IndexEntries['columns'][number]): number => {
       const at = columns.findIndex(
         (one) => one.family === family && equalBytes(one.qualifier, qualifier),
       );
@@ -74,13 +81,18 @@ export class TableIndexes {
       const familyIndex = indexOf(family);
       const familyBytes = Buffer.from(family, 'latin1');
       const keyBytes = Buffer.concat([Buffer.of(family.length), familyBytes, qualifier]);
-      return columns.push({ familyIndex, family, familyBytes, qualifier, keyBytes }) - 1;
+      const isLater = later.has(column);
+      return columns.push({ familyIndex, family, familyBytes, qualifier, keyBytes, isLater }) - 1;
     };
     this.all = indexes.map((entries) => ({
       entries,
       familyIndex: indexOf(entries.index.family),
       familyBytes: Buffer.from(entries.index.family, 'latin1'),
       columns: entries.columns.map(positionOf),
+      hasFamilyTtl: schema.families.some(
+        (one) =>
+          one.name === entries.columns[0]!.family && familySettings(one).ttlSeconds < TTL_FOREVER,
+      ),
       spec: normalizeRead(entries.read),
     }));
     this.columns = columns;

@@ -1,13 +1,49 @@
 /** Encodes the cells that add and delete the entries of an index. */
 import { NO_BYTES, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../../base/cell/index.ts';
-import { TYPE_PUT } from '../../../base/cell/index.ts';
+import { TYPE_PUT, equalBytes } from '../../../base/cell/index.ts';
+import { spareStates } from '../../../base/model/index.ts';
 import type { MutationBuffer } from '../../../storage/region/index.ts';
 import type { MaintainedIndex } from '../state/table_indexes.ts';
 import { newCellFields } from './encode_cells.ts';
-import type { Version } from './index_values.ts';
+import { valuesOf, type Versions } from './index_values.ts';
 
 /** Covers the lead of a row's time, by which a commit shortens a TTL. */
 const TTL_MARGIN_MS = 100;
+
+/** An entry, with the versions that it stands for. */
+export interface PlannedEntry {
+  readonly row: Uint8Array;
+  readonly versions: Versions;
+}
+
+const NONE: readonly PlannedEntry[] = [];
+
+/** Returns the spare entries of a record with these versions, without those that do not fit. */
+export function sparesOf(
+  { entries, hasFamilyTtl }: MaintainedIndex,
+  key: Uint8Array,
+  current: Versions,
+): readonly PlannedEntry[] {
+  const states = spareStates(current, hasFamilyTtl);
+  if (states.length === 0) return NONE;
+  return states.flatMap((versions) => {
+    const row = entries.storedRowOf(valuesOf(versions), key);
+    return row === null ? [] : { row, versions };
+  });
+}
+
+/** Returns a record's entry and then its spare ones, without those that do not fit. */
+export function storedEntriesOf(
+  index: MaintainedIndex,
+  key: Uint8Array,
+  versions: Versions,
+): readonly PlannedEntry[] {
+  const row = index.entries.storedRowOf(valuesOf(versions), key);
+  return row === null ? NONE : [{ row, versions }, ...sparesOf(index, key, versions)];
+}
+
+export const includesRow = (entries: readonly PlannedEntry[], row: Uint8Array): boolean =>
+  entries.length > 0 && entries.some((one) => equalBytes(one.row, row));
 
 /** Each method adds one cell, which takes the commit's timestamp, to the index's family. */
 export class EntryCells {
@@ -19,11 +55,12 @@ export class EntryCells {
     index: MaintainedIndex,
     row: Uint8Array,
     key: Uint8Array,
-    versions: readonly Version[],
+    versions: Versions,
   ): void {
     let ttlMs = Infinity;
     for (const version of versions)
-      if (version.ttlMs > 0) ttlMs = Math.min(ttlMs, version.ttlMs + TTL_MARGIN_MS);
+      if (version !== null && version.ttlMs > 0)
+        ttlMs = Math.min(ttlMs, version.ttlMs + TTL_MARGIN_MS);
     this.#add(buffer, index, row, qualifierOf(index, key), key, ttlMs < Infinity ? ttlMs : 0);
   }
 

@@ -3,7 +3,8 @@
  *
  * It may expect a value that turns out to be hidden or expired, because reads ignore such an entry.
  * It never expects another value than the one that stays. For that, a cell without a timestamp must
- * be later than all that have one, and no value may lie beneath one that expires or is deleted.
+ * be later than all that have one, and no value may lie beneath one that expires or is deleted. A
+ * spare entry covers the case that none stays.
  */
 import { BEFORE_LOW, LATEST_HIGH, LATEST_LOW } from '../../../base/cell/index.ts';
 import { TYPE_PUT } from '../../../base/cell/index.ts';
@@ -15,7 +16,7 @@ import {
 import { ROW_AT, TIMESTAMP_FROM_KEY_END, compareRanges, u32 } from '../../../base/cell/index.ts';
 import { laterCellsAt, rowLengthAt, timestampAt } from '../../../base/cell/index.ts';
 import { PACKED_CELL_HEADER } from '../../../base/model/index.ts';
-import type { IndexEntries, Result } from '../../../base/model/index.ts';
+import type { IndexEntries, Lifetime, Result } from '../../../base/model/index.ts';
 import { ttlOfTags } from '../../../base/mutation/index.ts';
 import type { MutationBuffer } from '../../../storage/region/index.ts';
 import type { IndexFault, WatchedColumn } from '../state/table_indexes.ts';
@@ -29,12 +30,12 @@ const LATE: number = 2 ** 65;
 /** Stands for the millisecond before the commit's, which only a two-phase transaction can name. */
 export const BEFORE_COMMIT: number = -Infinity;
 
-export interface Version {
+export interface Version extends Lifetime {
   readonly value: Uint8Array;
-  readonly ts: number;
-  /** 0 for none. */
-  readonly ttlMs: number;
 }
+
+/** The versions of an index's columns. Null stands for an absent one. */
+export type Versions = readonly (Version | null)[];
 
 interface ColumnChange {
   /** Null if the column is absent afterwards. */
@@ -56,7 +57,7 @@ const VERSION_DELETE = {
 export const aheadOfClock = (entries: IndexEntries, key: Uint8Array, ms: number): Error =>
   entries.refusal(key, `an indexed column has the timestamp ${ms}, which is ahead of the clock`);
 
-export const valuesOf = (versions: readonly (Version | null)[]): (Uint8Array | null)[] =>
+export const valuesOf = (versions: Versions): (Uint8Array | null)[] =>
   versions.map((version) => version && version.value);
 
 /** Returns the column's newest version in a result, or null. `Result#cells` would decode far more. */

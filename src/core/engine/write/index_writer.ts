@@ -9,11 +9,10 @@
  * commit queue are refused. Each index has a family of its own, which makes its drop one change of
  * the descriptor.
  */
-import { NO_BYTES, TYPE_PUT } from '../../../base/cell/index.ts';
-import { NEWEST, TYPE_DELETE, equalBytes, mapKeyOf, rowIn } from '../../../base/cell/index.ts';
+import { TYPE_PUT } from '../../../base/cell/index.ts';
+import { TYPE_DELETE, equalBytes, mapKeyOf, rowIn } from '../../../base/cell/index.ts';
 import { TTL_FOREVER } from '../../../base/model/index.ts';
-import type { Cell, Duplicate, Result } from '../../../base/model/index.ts';
-import { markerScan } from '../../../base/mutation/index.ts';
+import type { Duplicate, Result } from '../../../base/model/index.ts';
 import { hasRepeat, hashBytes } from '../../../storage/region/index.ts';
 import type { MutationBuffer, Region } from '../../../storage/region/index.ts';
 import type { CommitPart } from '../commit/commit_queue.ts';
@@ -23,11 +22,11 @@ import type { Steps } from '../read/steps.ts';
 import { covers } from '../state/table_indexes.ts';
 import type { MaintainedIndex, TableIndexes, WatchedColumn } from '../state/table_indexes.ts';
 import type { TableState } from '../state/table_state.ts';
-import { EntryCells } from './entry_cells.ts';
-import { scanRow } from './scan_row.ts';
+import { EntryCells, includesRow, sparesOf, storedEntriesOf } from './entry_cells.ts';
 import { AT_COMMIT, addErasure, changeOf, latestPutTime, storedVersion } from './index_values.ts';
 import { aheadOfClock, valuesOf } from './index_values.ts';
-import type { Version } from './index_values.ts';
+import type { Version, Versions } from './index_values.ts';
+import { checkHidden, readRaw } from './stored_markers.ts';
 import { findDeletedPut } from './version_rules.ts';
 import { AHEAD_MS_MAX } from '../../../base/model/times.ts';
 
@@ -58,7 +57,9 @@ export interface Fill {
   readonly keys: readonly Uint8Array[];
   /** If given, their values are taken from here. No row is then locked: see `BuildStep`. */
   readonly scanned?: readonly Result[];
-  /** The position that a build saves. */
+  /** A completion adds only the entries that an incomplete index may lack. */
+  readonly completes?: boolean;
+  /** The position that a build or a completion saves. */
   readonly position?: Uint8Array;
   /** If given, the entry of each key in these rows is deleted if it is stale, and none is added. */
   readonly entryRows?: readonly Uint8Array[];
@@ -111,6 +112,13 @@ export class IndexWriter {
         if (eraseTs >= 0) addErasure(mutation, key, column, eraseTs);
         nexts[at] = next;
         isWritten[at] = true;
+        // A marker that hides the new value would hide a stored one too.
+        if (next === null || olds[at] !== null || !column.isLater) continue;
+        const { rowTimes } = this.#deps;
+        const ms =
+          next.ts < AT_COMMIT ? next.ts : rowTimes.chooseOne(region, mutation, this.#timing);
+        if (region.stores[column.familyIndex]!.mayHaveMarkerSince(ms))
+          nexts[at] = yield* checkHidden(this.#deps, table, key, column, next, ms);
       }
       for (const index of indexes.all) {
         if (!index.columns.some((at) => isWritten[at])) continue;
@@ -141,7 +149,7 @@ export class IndexWriter {
     const times = new Set(edits.filter(isDated).map((edit) => mutation.timestampOf(edit)));
     const sinceMs = [...times].reduce((a, b) => Math.min(a, b));
     const deleted = new Set<number>();
-    for (const { type, ts } of yield* this.#readRaw(table, key, column, sinceMs)) {
+    for (const { type, ts } of yield* readRaw(this.#deps, table, key, column, sinceMs)) {
       if ((type === 'Delete' || type === 'DeleteFamilyVersion') && times.has(Number(ts)))
         deleted.add(Number(ts));
     }
@@ -149,24 +157,8 @@ export class IndexWriter {
     return edits.filter((edit) => !isDated(edit) || !deleted.has(mutation.timestampOf(edit)));
   }
 
-  /** Returns the applied cells and markers that cover a column, from the timestamp `sinceMs` on. */
-  *#readRaw(
-    table: TableState,
-    key: Uint8Array,
-    { family, qualifier }: WatchedColumn,
-    sinceMs: number,
-  ): Steps<Cell[]> {
-    const moment = { high: NEWEST, low: NEWEST, nowMs: this.#deps.reads.clock.followedMs() };
-    const scan = markerScan(key, sinceMs);
-    const families = [{ family, qualifiers: [NO_BYTES, qualifier], timeRange: scan.timeRange }];
-    const cells = yield* scanRow({ engine: this.#deps, table, moment }, { ...scan, families });
-    return cells.filter(
-      (cell) => cell.qualifier.length > 0 || cell.type.startsWith('DeleteFamily'),
-    );
-  }
-
   /** Adds the cells of a build's or a refresh's step. Throws as `IndexEntries#rowOf` does. */
-  *fill({ table, index, keys, scanned, position, entryRows }: Fill): Steps<void> {
+  *fill({ table, index, keys, scanned, completes, position, entryRows }: Fill): Steps<void> {
     if (entryRows !== undefined) return yield* this.#deleteStale(table, index, keys, entryRows);
     const { columns, spec } = table.current.indexes!;
     const own = index.columns.map((at) => columns[at]!);
@@ -177,12 +169,15 @@ export class IndexWriter {
       if (record === null) continue;
       const versions = own.map((column) => {
         const version = storedVersion(record, column);
-        if (version !== null && version.ttlMs > 0 && version.ts > 0)
+        if (completes !== true && version !== null && version.ttlMs > 0 && version.ts > 0)
           addErasure(this.#bufferOf(table, key), key, column, version.ts - 1);
         return version;
       });
       const row = index.entries.rowOf(valuesOf(versions), key);
-      if (row !== null) this.#put(table, index, row, key, versions as Version[]);
+      if (row !== null && (completes !== true || index.entries.mayLack(row)))
+        this.#put(table, index, row, key, versions);
+      for (const spare of sparesOf(index, key, versions))
+        this.#put(table, index, spare.row, key, spare.versions);
     }
     if (position !== undefined)
       this.#cells.putPosition(this.#bufferOf(table, index.entries.positionRow), index, position);
@@ -229,7 +224,7 @@ export class IndexWriter {
     return null;
   }
 
-  /** Returns whether the record of this key has the values of the entry in `row`. */
+  /** Returns whether the record of this key needs the entry in `row`, if only as a spare one. */
   *#holds(
     table: TableState,
     index: MaintainedIndex,
@@ -237,8 +232,8 @@ export class IndexWriter {
     key: Uint8Array,
   ): Steps<boolean> {
     const all = yield* this.#read(table, table.regionOf(key), key);
-    const held = index.entries.storedRowOf(valuesOf(index.columns.map((at) => all[at]!)), key);
-    return held !== null && equalBytes(held, row);
+    const versions = index.columns.map((at) => all[at]!);
+    return includesRow(storedEntriesOf(index, key, versions), row);
   }
 
   /**
@@ -253,7 +248,7 @@ export class IndexWriter {
       const { ttlSeconds } = table.families[column.familyIndex]!.settings;
       if (ttlSeconds < TTL_FOREVER && ts + ttlSeconds * 1000 < nowMs) return true;
       if (ttlMs > 0 && ts + ttlMs < nowMs) return true;
-      const cells = yield* this.#readRaw(table, key, column, ts);
+      const cells = yield* readRaw(this.#deps, table, key, column, ts);
       if (!cells.some(({ type }) => type === 'DeleteFamily' || type === 'DeleteColumn')) continue;
       addErasure(this.#bufferOf(table, key), key, column, ts);
       return true;
@@ -287,21 +282,23 @@ export class IndexWriter {
     table: TableState,
     index: MaintainedIndex,
     key: Uint8Array,
-    before: readonly (Version | null)[],
-    after: readonly (Version | null)[],
+    before: Versions,
+    after: Versions,
   ): void {
     const { entries } = index;
     const from = entries.storedRowOf(valuesOf(before), key);
     const to = entries.rowOf(valuesOf(after), key);
     const stays = from !== null && to !== null && equalBytes(from, to);
-    if (from !== null && !stays) this.#delete(table, index, from, key);
+    const spares = sparesOf(index, key, after);
+    if (from !== null && !stays && !includesRow(spares, from))
+      this.#delete(table, index, from, key);
+    for (const { row } of sparesOf(index, key, before))
+      if (!includesRow(spares, row) && !(to && equalBytes(row, to)))
+        this.#delete(table, index, row, key);
     if (to === null) return;
-    const { familyIndex } = table.current.indexes!.columns[index.columns[0]!]!;
-    const expires = (): boolean =>
-      table.families[familyIndex]!.settings.ttlSeconds !== TTL_FOREVER ||
-      before.some((version) => version!.ttlMs > 0) ||
-      after.some((version) => version!.ttlMs > 0);
-    if (!stays || expires()) this.#put(table, index, to, key, after as Version[]);
+    const expires = (): boolean => index.hasFamilyTtl || before.some(hasTtl) || after.some(hasTtl);
+    if (!stays || expires()) this.#put(table, index, to, key, after);
+    for (const { row, versions } of spares) this.#put(table, index, row, key, versions);
   }
 
   #delete(table: TableState, index: MaintainedIndex, row: Uint8Array, key: Uint8Array): void {
@@ -316,10 +313,11 @@ export class IndexWriter {
     index: MaintainedIndex,
     row: Uint8Array,
     key: Uint8Array,
-    versions: readonly Version[],
+    versions: Versions,
   ): void {
     const buffer = this.#bufferOf(table, row);
-    for (const { ts } of versions) if (ts < AT_COMMIT) this.#waitFor(buffer, ts, index, key);
+    for (const one of versions)
+      if (one !== null && one.ts < AT_COMMIT) this.#waitFor(buffer, one.ts, index, key);
     const { sharedMs } = this.#timing;
     // In HBase's batch, a marker hides the later puts of its millisecond. It must not hide an entry.
     if (sharedMs > 0) {
@@ -327,7 +325,7 @@ export class IndexWriter {
       buffer.leastMs = Math.max(buffer.leastMs, rowMs + 1);
     }
     this.#cells.put(buffer, index, row, key, versions);
-    if (index.entries.index.isUnique)
+    if (index.entries.index.isUnique && hasAll(versions))
       this.claims.push({ table, region: table.regionOf(row), row, index, key, versions });
   }
 
@@ -352,6 +350,9 @@ export class IndexWriter {
     return mutation;
   }
 }
+
+const hasTtl = (version: Version | null): boolean => version !== null && version.ttlMs > 0;
+const hasAll = (versions: Versions): versions is readonly Version[] => !versions.includes(null);
 
 /** Returns each row that has edits of indexed columns, with those edits. Throws for one of entries. */
 function editsByRow(

@@ -1,27 +1,32 @@
 /**
  * Works out the index entries of a two-phase transaction at its prepare, without locks.
  *
- * The transaction alone decides a record's entry: it puts all columns of the index, or deletes one,
- * at the commit's time. So whatever is written before the commit, that entry is right afterwards and
- * every other entry of the record is stale. The record's present entry is deleted. One that another
- * write adds before the commit stays, and reads ignore it.
+ * The transaction alone decides a record's entry if it puts or deletes all columns of the index, or
+ * deletes the first, at the commit's time. So whatever is written before the commit, that entry is
+ * right afterwards and every other entry of the record is stale. The record's present entry is
+ * deleted. One that another write adds before the commit stays, and reads ignore it.
+ *
+ * If it deletes a later column and leaves another alone, the record is *late*: the commit adds its
+ * entry, under the lock of its row.
  */
 import { BEFORE_LOW, LATEST_HIGH, TYPE_PUT, u32 } from '../../../base/cell/index.ts';
-import { TIMESTAMP_SIZE, compareRanges, equalBytes } from '../../../base/cell/index.ts';
+import { TIMESTAMP_SIZE, compareRanges } from '../../../base/cell/index.ts';
 import type { CellView } from '../../../base/cell/index.ts';
+import { AHEAD_MS_MAX } from '../../../base/model/times.ts';
 import { ttlOfTags } from '../../../base/mutation/index.ts';
 import type { MutationBuffer } from '../../../storage/region/index.ts';
 import type { Oracle } from '../../../storage/tso/index.ts';
+import type { RowTimes } from '../commit/row_times.ts';
 import type { Reads } from '../read/reads.ts';
 import type { Steps } from '../read/steps.ts';
 import { isOfFamily } from '../state/table_indexes.ts';
 import type { MaintainedIndex, TableIndexes } from '../state/table_indexes.ts';
 import type { TableState } from '../state/table_state.ts';
-import { EntryCells } from './entry_cells.ts';
+import { EntryCells, includesRow, storedEntriesOf } from './entry_cells.ts';
 import { AT_COMMIT, BEFORE_COMMIT, addErasure } from './index_values.ts';
 import { aheadOfClock, storedVersion, valuesOf } from './index_values.ts';
-import type { Version } from './index_values.ts';
-import { AHEAD_MS_MAX } from '../../../base/model/times.ts';
+import type { Version, Versions } from './index_values.ts';
+import { checkHidden } from './stored_markers.ts';
 
 const UNIQUE =
   'the index is unique, and a two-phase transaction cannot keep a value free until its commit';
@@ -30,18 +35,34 @@ const DATED =
   "a two-phase transaction cannot give the index's fields a timestamp, by ts or by timestamps: 'load'";
 
 interface EntryDependencies {
-  readonly reads: Pick<Reads, 'appliedRow' | 'clock'>;
+  readonly reads: Pick<Reads, 'appliedRow' | 'openRegion' | 'clock'>;
   readonly oracle: Oracle;
+  readonly queue: { readonly rowTimes: RowTimes };
+}
+
+/** Columns after the commit: null if one is deleted, undefined if it is left alone. */
+type Nexts = readonly (Version | null | undefined)[];
+
+/** A record that gets its entries in one index at the commit. */
+export interface LateRecord {
+  readonly table: TableState;
+  /** The family of the index. */
+  readonly family: string;
+  readonly key: Uint8Array;
+  /** Those of the index's columns. */
+  readonly after: Nexts;
 }
 
 /** Serves the folded cells of one family, row by row. */
 export class PreparedEntries {
+  /** `endRow` has met a late record. */
+  hasLateRecords = false;
   readonly #engine: EntryDependencies;
   readonly #table: TableState;
   readonly #indexes: TableIndexes;
   readonly #familyIndex: number;
   readonly #cells = new EntryCells();
-  /** Each indexed column after the commit: null if it is deleted, undefined if it is left alone. */
+  /** Those of all indexed columns. */
   #nexts: (Version | null | undefined)[] = [];
 
   constructor(
@@ -84,9 +105,8 @@ export class PreparedEntries {
    * if an index could not follow it.
    */
   *endRow(key: Uint8Array, buffer: MutationBuffer): Steps<void> {
-    const [table, nexts] = [this.#table, this.#nexts];
-    if (nexts.length === 0) return;
-    this.#nexts = [];
+    if (this.#nexts.length === 0) return;
+    const [table, nexts] = [this.#table, yield* this.#takeNexts(key)];
     const { oracle, reads } = this.#engine;
     const { all, columns, spec } = this.#indexes;
     const record = yield* reads.appliedRow(table, table.regionOf(key), key, spec);
@@ -99,10 +119,7 @@ export class PreparedEntries {
       for (const old of before) lastMs = Math.max(lastMs, old?.ts ?? 0);
       if (lastMs > oracle.physicalMs && lastMs > reads.clock.followedMs() + AHEAD_MS_MAX)
         throw aheadOfClock(index.entries, key, lastMs);
-      const from = index.entries.storedRowOf(valuesOf(before), key);
-      const to = after.includes(null) ? null : this.#put(buffer, index, key, after);
-      if (from !== null && (to === null || !equalBytes(from, to)))
-        this.#cells.delete(buffer, index, from, key);
+      this.#move(buffer, index, key, before, after);
     }
     // An earlier value must not reappear, without its entry, when this one expires.
     for (const [at, column] of columns.entries())
@@ -111,18 +128,91 @@ export class PreparedEntries {
     if (lastMs > oracle.physicalMs) yield oracle.reach(lastMs);
   }
 
-  /** Adds the entry and returns its row. One that the record has now may be gone by the commit. */
-  #put(
+  /** An entry that the record has now may be gone by the commit, so each is put again. */
+  #move(
     buffer: MutationBuffer,
     index: MaintainedIndex,
     key: Uint8Array,
-    after: readonly (Version | null | undefined)[],
-  ): Uint8Array {
+    before: Versions,
+    after: Nexts,
+  ): void {
     const { entries } = index;
-    if (entries.index.isUnique) throw entries.refusal(key, UNIQUE);
-    if (after.includes(undefined)) throw entries.refusal(key, PARTIAL);
-    const row = entries.rowOf(valuesOf(after as Version[]), key)!;
-    this.#cells.put(buffer, index, row, key, after as Version[]);
-    return row;
+    if (!after.includes(null)) {
+      if (entries.index.isUnique) throw entries.refusal(key, UNIQUE);
+      if (after.includes(undefined)) throw entries.refusal(key, PARTIAL);
+    }
+    const olds = storedEntriesOf(index, key, before);
+    // This throws for values that do not fit.
+    entries.rowOf(valuesOf(merged(before, after)), key);
+    if (isDecided(after)) {
+      const news = storedEntriesOf(index, key, merged(before, after));
+      for (const { row, versions } of news) this.#cells.put(buffer, index, row, key, versions);
+      for (const { row } of olds)
+        if (!includesRow(news, row)) this.#cells.delete(buffer, index, row, key);
+      return;
+    }
+    this.hasLateRecords = true;
+    // The commit may need any entry that has none of the deleted values.
+    for (const { row, versions } of olds)
+      if (versions.some((one, i) => one !== null && after[i] === null))
+        this.#cells.delete(buffer, index, row, key);
   }
+
+  /**
+   * Returns what the row whose cells were noted needs at the commit. Without `hasSealed`, that includes
+   * all entries with an absent value.
+   */
+  *endLateRow(key: Uint8Array, hasSealed: boolean): Steps<LateRecord[]> {
+    const nexts = yield* this.#takeNexts(key);
+    return this.#indexes.all.flatMap((index) => {
+      const after = index.columns.map((at) => nexts[at]);
+      if (after.every((next) => next === undefined)) return [];
+      const lacksEntry = (): boolean =>
+        storedEntriesOf(index, key, merged([], after)).some(({ row }) =>
+          index.entries.mayLack(row),
+        );
+      const isLate = !isDecided(after) || (!hasSealed && lacksEntry());
+      return isLate ? { table: this.#table, family: index.entries.index.family, key, after } : [];
+    });
+  }
+
+  /** Returns the values that were noted since the last call. */
+  *#takeNexts(key: Uint8Array): Steps<Nexts> {
+    const [table, nexts] = [this.#table, this.#nexts];
+    this.#nexts = [];
+    const ms = this.#engine.queue.rowTimes.freshMs;
+    for (const [at, next] of nexts.entries()) {
+      const column = this.#indexes.columns[at]!;
+      if (!next || !column.isLater) continue;
+      const store = table.regionOf(key).stores[table.knownFamilyIndex(column.family)];
+      if (store?.mayHaveMarkerSince(ms) === true)
+        nexts[at] = yield* checkHidden(this.#engine, table, key, column, next, ms);
+    }
+    return nexts;
+  }
+}
+
+/** Returns whether the transaction alone decides a record's entries. */
+const isDecided = (after: Nexts): boolean => after[0] === null || !after.includes(undefined);
+
+const merged = (before: Versions, after: Nexts): Versions =>
+  after.map((next, i) => (next === undefined ? (before[i] ?? null) : next));
+
+/**
+ * Adds the entries that a record needs after the commit. Its row must be locked. It refuses nothing,
+ * because a prepared transaction always commits.
+ */
+export function* addLateEntries(
+  { reads }: Pick<EntryDependencies, 'reads'>,
+  { table, family, key, after }: LateRecord,
+  bufferOf: (row: Uint8Array) => MutationBuffer,
+): Steps<void> {
+  const { indexes } = table.current;
+  const index = indexes?.all.find(({ entries }) => entries.index.family === family);
+  if (indexes === null || index === undefined) return;
+  const record = yield* reads.appliedRow(table, table.regionOf(key), key, indexes.spec);
+  const before = index.columns.map((at) => record && storedVersion(record, indexes.columns[at]!));
+  const cells = new EntryCells();
+  for (const { row, versions } of storedEntriesOf(index, key, merged(before, after)))
+    cells.put(bufferOf(row), index, row, key, versions);
 }

@@ -1,6 +1,7 @@
 /** Reads the sealed files of a transaction for the index entries that its commit needs. */
 import { NO_BYTES, compareRanges, forEachCell } from '../../../base/cell/index.ts';
 import type { CellView } from '../../../base/cell/index.ts';
+import type { Env } from '../../../io/index.ts';
 import { MutationBuffer } from '../../../storage/region/index.ts';
 import { PreparedEntries, drive } from '../../engine/index.ts';
 import type { Steps, TransactionHost } from '../../engine/index.ts';
@@ -16,6 +17,8 @@ export class IndexesChanged extends Error {}
 
 /** The indexes on the families that a transaction writes, as they were when its seal began. */
 export class LoadedIndexes {
+  /** `readEntries` has met a record whose entry the commit must add. */
+  hasLateRecords = false;
   readonly #engine: TransactionHost;
   readonly #families = new Map<string, ReturnType<typeof seeFamily>>();
 
@@ -39,40 +42,51 @@ export class LoadedIndexes {
   async readEntries(file: SealedFile, take: (batch: BatchBuilder) => Promise<void>): Promise<void> {
     const { table, version, familyIndex, indexIds } = this.#families.get(keyOf(file))!;
     if (indexIds === '') return;
-    const { env } = this.#engine;
     const entries = new PreparedEntries(this.#engine, table!, version!.indexes!, familyIndex);
     const familyIds = version!.families.map(({ id }) => id);
     let batch = new BatchBuilder(new MutationBuffer());
-    let key: Uint8Array = NO_BYTES;
     batch.enter(file.tableId, familyIds);
-
-    function* startRow(cell: CellView): Steps<void> {
+    await forEachRow(this.#engine.env, file.summary.path, entries, function* (key) {
       yield* entries.endRow(key, batch.mutation);
-      if (batch.sizeBytes >= BATCH_BYTES) {
-        yield take(batch);
-        batch = new BatchBuilder(batch.mutation);
-        batch.enter(file.tableId, familyIds);
-      }
-      const turn = env.timers.overdueTurn?.() ?? null;
-      if (turn !== null) yield turn;
-      key = Buffer.from(cell.block.subarray(cell.rowAt, cell.rowAt + cell.rowLength));
-      entries.note(cell, key);
-    }
-
-    await readSpills(env, [file.summary.path], (source) =>
-      forEachCell(source, (cell) => {
-        if (compareRanges(cell.block, cell.rowAt, cell.rowLength, key, 0, key.length) === 0) {
-          entries.note(cell, key);
-          return null;
-        }
-        const steps = startRow(cell);
-        const { done, value } = steps.next();
-        return done === true ? null : drive(steps, value);
-      }),
-    );
-    await drive(entries.endRow(key, batch.mutation));
+      if (batch.sizeBytes < BATCH_BYTES) return;
+      yield take(batch);
+      batch = new BatchBuilder(batch.mutation);
+      batch.enter(file.tableId, familyIds);
+    });
     if (batch.cellCount > 0) await take(batch);
+    this.hasLateRecords ||= entries.hasLateRecords;
   }
+}
+
+/** Has `entries` note the cells of a sealed file, and runs `endRow` after those of each row. */
+export async function forEachRow(
+  env: Env,
+  path: string,
+  entries: PreparedEntries,
+  endRow: (key: Uint8Array) => Steps<void>,
+): Promise<void> {
+  let key: Uint8Array = NO_BYTES;
+
+  function* startRow(cell: CellView): Steps<void> {
+    yield* endRow(key);
+    const turn = env.timers.overdueTurn?.() ?? null;
+    if (turn !== null) yield turn;
+    key = Buffer.from(cell.block.subarray(cell.rowAt, cell.rowAt + cell.rowLength));
+    entries.note(cell, key);
+  }
+
+  await readSpills(env, [path], (source) =>
+    forEachCell(source, (cell) => {
+      if (compareRanges(cell.block, cell.rowAt, cell.rowLength, key, 0, key.length) === 0) {
+        entries.note(cell, key);
+        return null;
+      }
+      const steps = startRow(cell);
+      const { done, value } = steps.next();
+      return done === true ? null : drive(steps, value);
+    }),
+  );
+  await drive(endRow(key));
 }
 
 const keyOf = ({ tableId, familyId }: LoadStore): string => `${tableId}/${familyId}`;

@@ -13,6 +13,8 @@ export interface StagedFiles {
   bytes: number;
   /** The files' digest was computed in this process. */
   isVerified: boolean;
+  /** Whether the commit must add index entries (late_entries.ts). Unset unless this process sealed it. */
+  hasLateRecords?: boolean;
 }
 
 const STAGED_FLAG = 'staged:';

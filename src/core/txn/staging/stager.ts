@@ -23,6 +23,7 @@ import { LookAgain } from '../conflicts.ts';
 import type { TransactionKnobs } from '../knobs.ts';
 import type { Ledger, LedgerRecord } from '../ledger.ts';
 import { LATEST_FLAG, MARKERS_FLAG, buildCommitEdits } from './commit_edits.ts';
+import { LateEntries } from './late_entries.ts';
 import { withoutEntries } from './loaded_indexes.ts';
 import type { LoadedIndexes } from './loaded_indexes.ts';
 import { notifyWatches } from './row_keys.ts';
@@ -145,6 +146,7 @@ export class Stager {
         put('transaction', recordOfStaged(txn.facts, txn.digest, records)),
       ]);
       staged.files = records;
+      staged.hasLateRecords = indexes.hasLateRecords;
       txn.indexCells = entries?.cells ?? 0;
       txn.digest = digestText(crcOfFiles(all));
     } finally {
@@ -271,10 +273,22 @@ export class Stager {
    */
   async link(txn: Txn, commit: Omit<TransactionCommit, 'groups'>): Promise<void> {
     await this.#verify(txn);
+    const { files = [], hasLateRecords } = txn.staged ?? {};
+    if (hasLateRecords === false) return this.#commit(txn, commit, undefined);
+    const late = await LateEntries.read(this.#engine, files, hasLateRecords === true);
+    await late.around(() => this.#commit(txn, commit, late));
+  }
+
+  async #commit(
+    txn: Txn,
+    commit: Omit<TransactionCommit, 'groups'>,
+    entries: LateEntries | undefined,
+  ): Promise<void> {
     const files = txn.staged?.files ?? [];
     await commitTransaction(this.#engine, this.#ledger, {
       ...commit,
       groups: [],
+      entries,
       // Its rows are not checked for markers of the same millisecond, which would hide its puts.
       isFresh: true,
       check: () => {

@@ -108,6 +108,7 @@ export function scanOptions(request: ScanRequest): Members {
   if (reversed) options['reversed'] = true;
   if (raw) options['raw'] = true;
   if (request.spec.changedFrom !== undefined) options['changedFrom'] = request.spec.changedFrom;
+  if (request.spec.needsCompleteIndex === true) options['needsCompleteIndex'] = true;
   if (limit < Infinity) options['limit'] = limit;
   if (batch !== STORE_LIMIT_NONE) options['batch'] = batch;
   if (maxResultSizeBytes !== MAX_RESULT_SIZE_DEFAULT)

@@ -115,7 +115,8 @@ describe('a prepare refuses', () => {
     await s.db.xa.start(xid);
     await s.db.xa.load(xid, 0, [values({ 'd:owner': 'bo' })]);
     await s.db.xa.end(xid);
-    await expect(s.db.xa[verb](xid, { onePhase: true })).rejects.toMatchObject({
+    const end = verb === 'commit' ? s.db.xa.commit(xid, { onePhase: true }) : s.db.xa.prepare(xid);
+    await expect(end).rejects.toMatchObject({
       code: 'XA_RBROLLBACK',
       message: expect.stringMatching(/is rolled back: .*'a' into index byOwner/),
     });

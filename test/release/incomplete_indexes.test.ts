@@ -1,0 +1,158 @@
+/** The indexes that 0.9.0 built (write_indexes.mjs), which lack the records without a later field. */
+import { readFileSync } from 'node:fs';
+import { posix } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { expect, test, vi } from 'vitest';
+import { codecs, declareTable, openReadOnly, restoreBackup } from '../../src/index.ts';
+import { incompleteIndexesOf } from '../../src/base/model/index.ts';
+import { UntypedIndex, verifyIndex } from '../../src/base/records/index.ts';
+import { openStore } from '../../src/embedded/open.ts';
+import { TestMachine } from '../../src/testing/index.ts';
+
+const archive = readFileSync(new URL('indexes-0.9.0.json.gz', import.meta.url));
+const { files } = JSON.parse(gunzipSync(archive).toString());
+const fields = { owner: codecs.text, n: codecs.int };
+const indexes = { byOwner: { on: ['owner', 'n desc'] } };
+const ADA = ['file', 'saw', 'awl', 'axe'];
+const HOUR_MS = 3_600_000;
+
+async function unpack(): Promise<TestMachine> {
+  const machine = new TestMachine({ now: Date.UTC(2024, 0, 1, 0, 1) });
+  const { fs } = machine.env;
+  for (const [name, content] of Object.entries<string | null>(files)) {
+    await fs.ensureFolder(content === null ? `/${name}` : posix.dirname(`/${name}`));
+    if (content === null) continue;
+    const file = await fs.open(`/${name}`, 'write');
+    await file.write(Buffer.from(content, 'base64'), 0);
+    await file.close();
+  }
+  return machine;
+}
+
+/** A command starts no completion. */
+const openIdle = ({ env }: TestMachine) => openStore('/store', { env }, 'tool');
+const incompleteIn = async (db, table) =>
+  incompleteIndexesOf(await db.admin.describeTable(table)).map(({ name }) => name);
+const whenComplete = (db, table) =>
+  vi.waitFor(async () => expect(await incompleteIn(db, table)).toEqual([]), { timeout: 20_000 });
+
+/** Reads without a declaration, which would complete the index. */
+async function rowsOf(db, table, range = {}, name = 'byOwner') {
+  const rows = await (await UntypedIndex.open(db, table, name)).scan(range).toArray();
+  return rows.map(({ rowText }) => rowText);
+}
+
+test('a read-only store reads all records, in the order of the index', async () => {
+  await using db = await openReadOnly((await unpack()).env, '/store');
+  expect(await rowsOf(db, 'tools')).toEqual(ADA);
+  expect(await rowsOf(db, 'tools', { reversed: true, limit: 3 })).toEqual(['axe', 'awl', 'saw']);
+  expect(await rowsOf(db, 'tools', { start: '[ada, 1]' })).toEqual(['saw']);
+  const many = await rowsOf(db, 'many', { prefix: '[bo]' });
+  expect([many.length, many[0], many[1499], many[1500]]).toEqual([3000, 'r2999', 'r0001', 'r0000']);
+  const index = await UntypedIndex.open(db, 'tools', 'byOwner');
+  const { next } = await index.page({ limit: 3, cursor: undefined }, Infinity);
+  const { records } = await index.page({ limit: 3, cursor: next! }, Infinity);
+  expect(records.map(({ rowText }) => rowText)).toEqual(['axe']);
+  expect(await incompleteIn(db, 'tools')).toEqual(['byOwner', 'one']);
+});
+
+test('an incomplete index stays unique, and its reads follow the writes', async () => {
+  await using db = await openIdle(await unpack());
+  const tools = await declareTable(db, { name: 'tools', fields });
+  await expect(tools.update('axe', { n: 1 })).rejects.toThrow("as record 'saw'");
+  await tools.update('saw', {}, { remove: ['n'] });
+  await tools.put('adze', { owner: 'ada' });
+  expect(await rowsOf(db, 'tools', {}, 'one')).toEqual(['file', 'adze', 'awl', 'axe', 'saw']);
+  expect(await incompleteIn(db, 'tools')).toEqual(['byOwner', 'one']);
+});
+
+test('a store completes indexes that no program declares, also for values that expire', async () => {
+  const machine = await unpack();
+  await using db = await machine.open('/store');
+  const asOf = await db.tso();
+  for (const table of ['tools', 'many', 'loans']) await whenComplete(db, table);
+  expect(await verifyIndex(db, 'many', 'byOwner')).toEqual({ records: 3000, missing: 0, stale: 0 });
+  expect(await verifyIndex(db, 'tools', 'one')).toEqual({ records: 4, missing: 0, stale: 0 });
+  expect(await rowsOf(db, 'many', { asOf })).toHaveLength(3000);
+  await machine.elapse(HOUR_MS);
+  expect(await rowsOf(db, 'tools')).toEqual(['saw', 'awl', 'axe', 'file']);
+});
+
+test('a declaration completes its index beside a prepared transaction, which keeps it so', async () => {
+  await using db = await openIdle(await unpack());
+  const loans = await declareTable(db, { name: 'loans', fields, indexes });
+  expect(await incompleteIn(db, 'loans')).toEqual([]);
+  await loans.update('cleared', { owner: 'al' });
+  await db.transactions.commit({ label: 'prepared' });
+  expect(await rowsOf(db, 'loans')).toEqual(['cleared', 'kept', 'moved']);
+  expect(await incompleteIn(db, 'loans')).toEqual([]);
+});
+
+test('a completion resumes after a kill', async () => {
+  const machine = await unpack();
+  const declaration = { name: 'many', fields, indexes };
+  const first = await openIdle(machine);
+  const stop = ({ records }) => records >= 1000 && expect.unreachable('stopped');
+  await expect(declareTable(first, { ...declaration, onProgress: stop })).rejects.toThrow(
+    'stopped',
+  );
+  await first.table('many').delete('r0001', { columns: ['d:n'] });
+  await first.sync();
+  await machine.kill();
+  await using db = await openIdle(machine);
+  expect(await rowsOf(db, 'many')).toHaveLength(3000);
+  const onProgress = vi.fn();
+  await declareTable(db, { ...declaration, onProgress });
+  expect(onProgress).toHaveBeenLastCalledWith({ index: 'byOwner', records: 2000, isDone: true });
+  expect(await verifyIndex(db, 'many', 'byOwner')).toEqual({ records: 3000, missing: 0, stale: 0 });
+});
+
+test('a table that takes no writes is declared, and read in full', async () => {
+  await using db = await openIdle(await unpack());
+  await db.admin.alterTable({ name: 'tools', READONLY: true });
+  const tools = await declareTable(db, { name: 'tools', fields, indexes });
+  expect(await incompleteIn(db, 'tools')).toEqual(['byOwner', 'one']);
+  expect(await tools.index('byOwner').count({ prefix: ['ada'] })).toBe(4);
+});
+
+async function restoreSnapshot(db) {
+  await db.admin.disableTable('tools');
+  await db.admin.restoreSnapshot('before');
+  if (!(await db.admin.describeTable('tools')).enabled) await db.admin.enableTable('tools');
+}
+
+test('a transaction reads an incomplete index with its own writes', async () => {
+  await using db = await openIdle(await unpack());
+  const tools = await declareTable(db, { name: 'tools', fields, indexes });
+  await restoreSnapshot(db);
+  const { value: found } = await db.transact(async (tx) => {
+    await tools.within(tx).put('adze', { owner: 'ada' });
+    return tools
+      .within(tx)
+      .index('byOwner')
+      .scan({ prefix: ['ada'] })
+      .toArray();
+  });
+  expect(found.map(({ row }) => row)).toEqual(['file', 'saw', 'adze', 'awl', 'axe']);
+  expect(await incompleteIn(db, 'tools')).toEqual(['byOwner', 'one']);
+});
+
+test('a restored snapshot is completed again, beneath a handle that has seen it complete', async () => {
+  await using db = await (await unpack()).open('/store');
+  const tools = await declareTable(db, { name: 'tools', fields, indexes });
+  await restoreSnapshot(db);
+  expect(await tools.index('byOwner').count()).toBe(4);
+  await whenComplete(db, 'tools');
+  expect(await rowsOf(db, 'tools')).toEqual(ADA);
+});
+
+test.each(['backups', 'export'])('the indexes of the %s have all records', async (source) => {
+  const machine = await unpack();
+  if (source === 'backups') await restoreBackup(machine.env, '/backups', '/copy');
+  await using db = await machine.open('/copy');
+  if (source === 'export') await db.backups.import('/export', { create: true });
+  expect(await rowsOf(db, 'tools')).toEqual(ADA);
+  await whenComplete(db, 'tools');
+  await machine.elapse(HOUR_MS);
+  expect(await rowsOf(db, 'tools')).toEqual(['saw', 'awl', 'axe', 'file']);
+});
