@@ -121,7 +121,12 @@ test('gets that wait keep their place among the writes, and hold up no later cal
   ];
   const endWait = withholdMemory();
   const hasEnded = vi.fn();
-  const batch = table.batch(cases.map(([operation]) => operation)).finally(hasEnded);
+  const batch = table
+    .batch(
+      cases.map(([operation]) => operation),
+      { throwOnError: false },
+    )
+    .finally(hasEnded);
   await table.put('absent', values);
   await table.transact('r10', (tx) => tx.delete('r10'));
   await store.admin.flush();

@@ -192,7 +192,7 @@ interface Started {
 }
 
 async function start(which: string, options: StoreOptions = {}, dir?: string): Promise<Started> {
-  const env = dir === undefined ? { env: memoryEnv() } : {};
+  const env = dir === undefined ? { env: memoryEnv(), inMemory: true } : {};
   const connection = await openEmbedded(dir, { ...env, ...options });
   closers.push(() => connection.close());
   if (!(await connection.admin.tableExists('t'))) {
