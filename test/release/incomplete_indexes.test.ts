@@ -125,8 +125,8 @@ test('a transaction reads an incomplete index with its own writes', async () => 
   await using db = await openIdle(await unpack());
   const tools = await declareTable(db, { name: 'tools', fields, indexes });
   await restoreSnapshot(db);
-  const { value: found } = await db.transact(async (tx) => {
-    await tools.within(tx).put('adze', { owner: 'ada' });
+  const { value: found } = await db.transact((tx) => {
+    tools.within(tx).put('adze', { owner: 'ada' });
     return tools
       .within(tx)
       .index('byOwner')
