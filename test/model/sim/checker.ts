@@ -310,7 +310,8 @@ export class Checker {
         const version = table.versions.findLast((one) => one.tso <= tso);
         if (version === undefined) continue;
         for (const turn of turns(intent.called.turn, answered.turn)) {
-          if (isSo({ table, version, tso: tso + 1n, stampMs: nowMs, nowMs, turn })) return true;
+          if (isSo({ table, version, tso: tso + 1n, stampMs: nowMs, nowMs, calledMs: nowMs, turn }))
+            return true;
         }
       }
     }
@@ -519,6 +520,7 @@ function placesOf(
         tso,
         stampMs,
         nowMs,
+        calledMs: intent.called.nowMs,
         turn,
       })),
     ),

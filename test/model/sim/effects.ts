@@ -37,6 +37,8 @@ export interface CommitPlace {
   readonly stampMs: number;
   /** The time at which the row was read. */
   readonly nowMs: number;
+  /** The time of the call, and so the earliest of that read. */
+  readonly calledMs: number;
   /** Changes of files that had been made when it was read. */
   readonly turn: number;
   /** Least timestamps of what is put, by `columnPath`: what a transaction has read. */
@@ -247,11 +249,13 @@ class Composer {
     const { family, qualifier } = columnOf(column);
     const old = newest(this.#place, row, column, options?.timeRange);
     const value = change(old === null ? null : old.value);
-    const { version, stampMs, nowMs } = this.#place;
+    const { version, stampMs, nowMs, calledMs } = this.#place;
     const keepsOne = version.families.some(
       ({ rules }) => rules.name === family && rules.versions === 1,
     );
     const mayShare = old !== null && keepsOne && old.ts <= Math.max(stampMs, nowMs);
+    // A cell that was ahead of the clock at the read is not shared, even if the commit comes later.
+    this.#followsRead ||= old !== null && old.ts > calledMs && stampMs === old.ts + 1;
     // A requested timestamp counts only for a column without a value (HBase: HRegion#reckonDelta).
     const ts = old === null ? options?.ts : undefined;
     const cell = this.#add(row, [family, qualifier ?? ''], ts, {

@@ -1,4 +1,5 @@
 /** How a life writes: each request with what it asks for, what it was answered, and what could be said about that at once. */
+import { Mistakes, reportingTo } from '../../../src/base/model/index.ts';
 import type { Mutation, OperationOutcome, Result } from '../../../src/base/model/index.ts';
 import { resultText } from './cells.ts';
 import { show } from './checker.ts';
@@ -22,7 +23,7 @@ export class WritingLife extends ShelvingLife {
   async write(table: string, write: Write): Promise<void> {
     const { journal } = this.parts;
     const step = journal.step;
-    const api = this.connection.table(table);
+    const api = unchecked(this.connection.table(table));
     const intent = this.intend(step, table, write.kind, mutationsOf(write), {
       condition: write.kind === 'check' ? write.condition : null,
       batchMs: null,
@@ -195,7 +196,9 @@ export class WritingLife extends ShelvingLife {
     });
     let outcomes: OperationOutcome[];
     try {
-      outcomes = await this.connection.table(table).batch(operations, { throwOnError: false });
+      outcomes = await unchecked(this.connection.table(table)).batch(operations, {
+        throwOnError: false,
+      });
     } catch (error) {
       if (this.isOver) return;
       for (const record of records)
@@ -232,3 +235,6 @@ function nonceKey({ group, nonce }: { group: bigint; nonce: bigint }): string {
   const hex = (part: bigint): string => BigInt.asUintN(64, part).toString(16).padStart(16, '0');
   return hex(group) + hex(nonce);
 }
+
+/** The engine also serves HBase's clients, so it gets the writes that the Node API would refuse. */
+const unchecked = <T extends object>(table: T): T => reportingTo(Mistakes.IGNORED, table);
