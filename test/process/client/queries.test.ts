@@ -392,7 +392,11 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
     await between.update('r', { b: 'y' });
     await declareWith({ b: required(text) });
     // After a rollback, the newer program must not hide the older one's record.
-    await (await declareWith({ a: required(text) })).put('older', { a: 'x' });
+    const oldest = await declareWith({});
+    await expect(oldest.put('older', { a: 'x' })).rejects.toThrow(
+      'leaves out the required field b',
+    );
+    await (await declareWith({ b: text })).put('older', { a: 'x' });
     await expect(declareWith({ b: required(text) })).rejects.toThrow("'older' lacks");
     await between.delete('older');
     const table = await declareWith({ b: required(text) });

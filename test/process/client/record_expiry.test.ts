@@ -120,8 +120,12 @@ describe.for(BACKENDS)('$name', { ...TIMEOUT, concurrent: true }, (backend) => {
     await using store = await start();
     const later = { fields: { ...fields, plan: required(text) } };
     await store.declare(later);
-    const old = await store.declare();
-    await old.transact('a', async (tx) => tx.put('a', WHOLE));
+    const create = (table) => table.transact('a', async (tx) => tx.put('a', WHOLE));
+    await expect(create(await store.declare())).rejects.toThrow(
+      'leaves out the required field plan',
+    );
+    const old = await store.declare({ fields: { ...fields, plan: text } });
+    await create(old);
     await expect(store.declare(later)).rejects.toThrow("'a' lacks the required field plan");
     await old.delete('a');
     await store.declare(later);
