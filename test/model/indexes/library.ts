@@ -2,5 +2,5 @@
 export * from '../../../src/index.ts';
 export { resumeOrRebuild } from '../../../src/base/records/index.ts';
 export { cancelPush, pullTables, pushStore } from '../../../src/tools/migration/index.ts';
-export { readIndexes } from '../../../src/base/model/index.ts';
+export { Mistakes, readIndexes, reportingTo } from '../../../src/base/model/index.ts';
 export { TestMachine } from '../../../src/testing/index.ts';

@@ -7,7 +7,6 @@ import { INDEXES, LEAP_MS, VALUES, nested } from './declarations.ts';
 import { ALL_ROWS } from './model.ts';
 import { DUPLICATE, NOT_FOUND, ROWS, codeOf, send, sendBatch, type Program } from './program.ts';
 import { chooseQuery, compareAll, compareQuery, compareRecords, withoutZip } from './reads.ts';
-import { Mistakes, reportingTo } from '../../../src/base/model/index.ts';
 
 /** Ends the wait for a watch that has missed a change. */
 const WATCH_TIMEOUT_MS = 20_000;
@@ -126,6 +125,7 @@ export async function transact(p: Program, operations = chooseOperations(p)) {
     for (const name of indexes.filter((one) => !next.hasDuplicate(one))) compareIndex(name, {});
     for (const done of reads) await done;
   };
+  const { Mistakes, reportingTo } = p.setting.library;
   // The bare target of a client's call covers its whole region.
   if (prefix) reportingTo(Mistakes.IGNORED, outside.raw);
   const running = prefix
