@@ -17,9 +17,11 @@ const rowsOf = async (scan) => (await scan.toArray()).map(({ row }) => row);
 /** Compares both indexes with a scan of the table, which is sorted here. */
 async function expectAgreement(table) {
   const all = await table.scan().toArray();
-  const byOwner = all
-    .filter(({ values }) => values.n !== undefined)
-    .sort(({ values: a }, { values: b }) => a.owner.localeCompare(b.owner) || b.n - a.n);
+  // An absent n comes last.
+  const rankOf = ({ n = -(2 ** 32) }) => n;
+  const byOwner = all.toSorted(
+    ({ values: a }, { values: b }) => a.owner.localeCompare(b.owner) || rankOf(b) - rankOf(a),
+  );
   const byHits = all
     .filter(({ values }) => values.hits !== undefined)
     .sort((a, b) => Number(a.values.hits - b.values.hits));
