@@ -23,6 +23,7 @@ import { covers } from '../state/table_indexes.ts';
 import type { MaintainedIndex, TableIndexes, WatchedColumn } from '../state/table_indexes.ts';
 import type { TableState } from '../state/table_state.ts';
 import { EntryCells, includesRow, sparesOf, storedEntriesOf } from './entry_cells.ts';
+import type { PlannedEntry } from './entry_cells.ts';
 import { AT_COMMIT, addErasure, changeOf, latestPutTime, storedVersion } from './index_values.ts';
 import { aheadOfClock, valuesOf } from './index_values.ts';
 import type { Version, Versions } from './index_values.ts';
@@ -93,7 +94,8 @@ export class IndexWriter {
       const olds = yield* this.#read(table, region, key);
       const nexts = [...olds];
       const isWritten = olds.map(() => false);
-      for (const [at, column] of indexes.columns.entries()) {
+      for (let at = 0; at < indexes.columns.length; at++) {
+        const column = indexes.columns[at]!;
         const given = edits.filter((edit) => covers(mutation, edit, column));
         let own = given;
         if (own.length === 0) continue;
@@ -122,8 +124,9 @@ export class IndexWriter {
       }
       for (const index of indexes.all) {
         if (!index.columns.some((at) => isWritten[at])) continue;
-        const [before, after] = [olds, nexts].map((all) => index.columns.map((at) => all[at]!));
-        this.#move(table, index, key, before!, after!);
+        const before = index.columns.map((at) => olds[at]!);
+        const after = index.columns.map((at) => nexts[at]!);
+        this.#move(table, index, key, before, after);
       }
     }
   }
@@ -292,12 +295,25 @@ export class IndexWriter {
     const spares = sparesOf(index, key, after);
     if (from !== null && !stays && !includesRow(spares, from))
       this.#delete(table, index, from, key);
-    for (const { row } of sparesOf(index, key, before))
-      if (!includesRow(spares, row) && !(to && equalBytes(row, to)))
-        this.#delete(table, index, row, key);
+    const olds = sparesOf(index, key, before);
+    if (olds.length + spares.length > 0) this.#moveSpares(table, index, key, olds, spares, to);
     if (to === null) return;
     const expires = (): boolean => index.hasFamilyTtl || before.some(hasTtl) || after.some(hasTtl);
     if (!stays || expires()) this.#put(table, index, to, key, after);
+  }
+
+  /** `own` is the row of the record's entry after the commit, which may have been a spare one. */
+  #moveSpares(
+    table: TableState,
+    index: MaintainedIndex,
+    key: Uint8Array,
+    olds: readonly PlannedEntry[],
+    spares: readonly PlannedEntry[],
+    own: Uint8Array | null,
+  ): void {
+    for (const { row } of olds)
+      if (!includesRow(spares, row) && !(own && equalBytes(row, own)))
+        this.#delete(table, index, row, key);
     for (const { row, versions } of spares) this.#put(table, index, row, key, versions);
   }
 
