@@ -3,6 +3,7 @@
  * tables or into HFiles for a bulk load. The WAL is a data folder's, live and archived, or that of
  * backups. Unlike a restore, a replay gives new write numbers and does not keep commits together.
  */
+import path from 'node:path';
 import type { BackupHost } from '../../../core/engine/index.ts';
 import { joinHalves, forEachCell } from '../../../base/cell/index.ts';
 import { IoException } from '../../../io/index.ts';
@@ -203,10 +204,10 @@ export async function withLogSource<T>(
       ({ source }) => work(source),
     );
   }
-  if (
-    target !== null &&
-    (await resolvePlace(env.fs, target.layout.dir)) === (await resolvePlace(env.fs, src))
-  ) {
+  // A command sends an absolute path, which a file system without a working directory does not make.
+  const placeOf = async (dir: string): Promise<string> =>
+    path.resolve(await resolvePlace(env.fs, dir));
+  if (target !== null && (await placeOf(target.layout.dir)) === (await placeOf(src))) {
     await target.sync();
     const hold = target.archive.hold(0n, 'wal replay');
     try {
