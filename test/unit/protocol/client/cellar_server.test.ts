@@ -96,6 +96,7 @@ test('every method of an embedded store but getSync is there', async () => {
     'service',
     'leasedPins',
     'backupSchedule',
+    'followLinks',
     'commitOf',
     'followRows',
     'recovery',
