@@ -70,7 +70,7 @@ export async function checkDeclaration(
   if (lack?.mayBeLeftover === false)
     throw refusal(
       table.name,
-      `record ${lack.text}. Declare it with withDefault, or as optional until every record has it`,
+      `record ${lack.text}. Declare it with withDefault, or as optional until every record has it. If that row is no record, delete it`,
     );
   if (lack !== null) {
     const warning = `In table ${table.name}, row ${lack.text}, so reads omit it and any others like it. Unless it is the leftover of an expired record, declare the field as optional in a script, and fill it in`;

@@ -1,4 +1,4 @@
-/** The bounds of a typed read, for the key of a table and for the fields of an index. */
+/** The bounds of a typed range, for the key of a table and for the fields of an index. */
 import { compareBytes, equalBytes } from '../cell/index.ts';
 import { hiddenMembersOf } from '../model/argument_copy.ts';
 import { IllegalArgumentException } from '../model/errors.ts';
@@ -42,6 +42,15 @@ export function directRange<T extends GivenRange>(given: T, order: KeyOrder): T 
   return { ...rest, ...toStartAndStop(given, order) } as T;
 }
 
+/** Throws IllegalArgumentException for a bound by value that is named but unset, as a delete must. */
+export function refuseUnsetBounds(range: GivenRange | undefined): void {
+  const unset = VALUE_BOUNDS.find((name) => name in Object(range) && range![name] === undefined);
+  if (unset === undefined) return;
+  throw new IllegalArgumentException(
+    `the ${unset} of deleteRange is undefined. To delete without that bound, leave the option out`,
+  );
+}
+
 function toStartAndStop(range: GivenRange, order: KeyOrder): GivenRange {
   const { start, stop } = range;
   if ([start, stop, range.startInclusive, range.stopInclusive].some((one) => one !== undefined)) {
@@ -69,12 +78,11 @@ function toStartAndStop(range: GivenRange, order: KeyOrder): GivenRange {
   if (compare(from, to, order) > 0) to = from;
   const reversed = range.reversed === true;
   const [first, last] = reversed ? [to, from] : [from, to];
-  const boundAt = ({ parts }: Position): unknown =>
-    order.isPlain || parts.length === 0 ? parts[0] : parts;
+  const boundAt = ({ parts }: Position): unknown => (order.isPlain ? parts[0] : parts);
   return {
-    start: boundAt(first),
+    ...(first.parts.length > 0 && { start: boundAt(first) }),
     startInclusive: first.isAfter === reversed,
-    stop: boundAt(last),
+    ...(last.parts.length > 0 && { stop: boundAt(last) }),
     stopInclusive: last.isAfter !== reversed,
   };
 }
@@ -91,7 +99,7 @@ function refuseCrossed(range: GivenRange, order: KeyOrder): void {
   const [startRow, stopRow] = [order.rowOf(start), order.rowOf(stop)];
   if (startRow.length === 0 || stopRow.length === 0 || equalBytes(startRow, stopRow)) return;
   throw new IllegalArgumentException(
-    `The start of this range lies after its stop in the order of the ${reversed ? 'reversed ' : ''}read, so it has no record. Write gte and lt in their place, which bound by value in any direction`,
+    `The start of this range lies after its stop in the ${reversed ? 'reversed ' : ''}order of its keys, so it has no record. Write gte and lt in their place, which bound by value in any direction`,
   );
 }
 

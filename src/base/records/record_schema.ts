@@ -191,17 +191,12 @@ export class RecordSchema {
     return isUpper && row.at(-1) === 0 ? row.subarray(0, -1) : row;
   }
 
-  /** As `withBounds`, for a read, which also takes bounds by value. Throws as `directRange` does. */
-  toRange(options: object | undefined): ScanOptions | undefined {
-    if (options === undefined || options === null) return options;
-    requireObject(options, 'Options');
-    return this.withBounds(directRange(options, this.#order));
-  }
-
-  /** Returns the options with their `prefix`, `start` and `stop` as row keys. */
-  withBounds(options: object | undefined): ScanOptions | undefined {
-    if (this.key === undefined || options === undefined || options === null) return options;
-    requireObject(options, 'Options');
+  /** Returns the options with their bounds as row keys. Throws as `directRange` does. */
+  toRange(given: object | undefined): ScanOptions | undefined {
+    if (given === undefined || given === null) return given;
+    requireObject(given, 'Options');
+    const options = directRange(given, this.#order);
+    if (this.key === undefined) return options;
     const range: { -readonly [N in keyof ScanOptions]: ScanOptions[N] } = copyArgument(options);
     const { prefix, start, stop } = range;
     if (prefix !== undefined) range.prefix = this.key.prefix(prefix);

@@ -150,5 +150,19 @@ test('plain keys take the same bounds, and an unclear range is refused', async (
   await expect(rows({ lt: '' })).rejects.toThrow('lt is empty');
   await expect(rows({ gt: 'a', gte: 'a' })).rejects.toThrow('gt or gte');
   await expect(rows({ gt: 'a', stop: 'c' })).rejects.toThrow('but not both');
-  await expect(users.deleteRange({ gte: 'a', lt: 'b' })).rejects.toThrow('gte');
+});
+
+test('a delete takes bounds by value, and no unset one widens it', async () => {
+  const table = await filled(await reach('open'), DIRECTIONS[2]);
+  const [gte, lt] = [
+    ['ab', -1],
+    ['ab', 2],
+  ];
+  await expect(table.deleteRange({ start: gte, stop: lt })).rejects.toThrow('after its stop');
+  await expect(table.deleteRange({ prefix: ['ab'], gte, lt: undefined })).rejects.toThrow('lt of');
+  await expect(table.deleteRange({ gte: ['ab'] })).rejects.toThrow('all: true');
+  expect(await table.deleteRange({ gte, lt })).toBe(2);
+  expect(await table.deleteRange({ prefix: ['c'], gt: ['c', -1] })).toBe(2);
+  const isGone = ([a, b]) => (a === 'ab' && b === -1) || (a === 'c' && b === 2);
+  expect(new Set(await rowsOf(table.scan()))).toEqual(new Set(KEYS.filter((key) => !isGone(key))));
 });

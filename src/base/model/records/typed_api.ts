@@ -37,6 +37,7 @@ import type {
   TypedRow,
   TypedScan,
   UpdateOptions,
+  ValueBounds,
   ValuesOf,
   WatchOptions,
   WithKeyBounds,
@@ -135,7 +136,9 @@ export interface TypedTable<
    * console.log(await tasks.deleteRange({ prefix: ['web'] })); // 2
    * ```
    */
-  deleteRange(range: WithKeyBounds<DeleteRangeOptions, K>): Promise<number>;
+  deleteRange(
+    range: WithKeyBounds<DeleteRangeOptions, K> & ValueBounds<KeyPrefix<K>>,
+  ): Promise<number>;
   /**
    * Runs operations as {@link Table.batch} does, and returns and throws as that does. An operation
    * that cannot be encoded or decoded fails alone.

@@ -70,7 +70,7 @@ export type WithKeyBounds<Options, K> = Omit<Options, Bound> & {
   readonly [B in Bound]?: KeyPrefix<K>;
 };
 /**
- * The bounds of a read by value, in place of `start` and `stop`. They select the same records in any
+ * The bounds of a range by value, in place of `start` and `stop`. They select the same records in any
  * direction of the key and of the read. A bound `B` of several parts compares part by part.
  */
 export interface ValueBounds<B> {
