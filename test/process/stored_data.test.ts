@@ -363,7 +363,12 @@ test.each(RELEASES.slice(4))('a table that %s declared keeps its types', async (
 
 test.each(RELEASES.slice(6))('a record of %s keeps its deadline and its index', async (release) => {
   await using db = await openAt(unpack(release, 'expiring'));
-  const table = await declareTable(db, { name: 't', fields: { user: codecs.text } });
+  const table = await declareTable(db, {
+    name: 't',
+    fields: { user: codecs.text },
+    ttl: '18250d',
+    expiry: 'record',
+  });
   await expect(table.put('b', { user: 'ada' })).rejects.toThrow("as record 'a'");
   const before = await table.raw.get('a');
   await table.update('a', { user: 'bo' });
@@ -399,7 +404,7 @@ describe.each(RELEASES.slice(6))('formats since 0.6.0, written by %s', (release)
       expect(families.find(({ name }) => name === 'd').attributes).toHaveProperty(
         'CELLAR_EXPIRED_BEFORE',
       );
-      const raised = await declareTable(db, { name: 'raised', fields });
+      const raised = await declareTable(db, { name: 'raised', fields, ttl: '1d', expiry: 'value' });
       expect((await raised.scan().toArray()).map(({ row }) => row)).toEqual(['live']);
       await raised.put('new', { user: 'ada' });
       await expect(raised.put('new', { user: 'bo' })).rejects.toThrow("as record 'live'");

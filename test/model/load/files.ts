@@ -83,7 +83,7 @@ function declarationOf(kind, random, { hasMap, hasParts }) {
     fields: { ...fields, ...(hasMap && { cart: mapOf(int) }) },
     ...(hasParts && { key: orderedKey('text', 'int desc') }),
     ...((kind === 'indexed' || (kind === 'expiring' && random.chance(0.5))) && { indexes }),
-    ...(kind === 'expiring' && { expiry: 'record', ttl: 100 * HOUR }),
+    ...(kind === 'expiring' && { expiry: 'record', ttl: '100h' }),
   };
 }
 

@@ -122,7 +122,5 @@ test('its own cells stand above timestamps between its start and now, and readin
 test('a misspelt isolation does not make a blind transaction', () =>
   onStore(7, async (connection) => {
     const options = { label: 's', isolaton: 'snapshot' };
-    await expect(connection.transaction(options).begin()).rejects.toThrow(
-      "did you mean 'isolation'",
-    );
+    expect(() => connection.transaction(options)).toThrow("did you mean 'isolation'");
   }));

@@ -8,6 +8,21 @@ const { date, double, int, long, text } = codecs;
 const key = orderedKey('text', 'int');
 const fields = { euros: long, expires: date };
 
+/** Whether a read meets its stop before its start. A bound of one part covers its whole team. */
+function isCrossed({
+  start,
+  stop,
+  reversed = false,
+  startInclusive = true,
+  stopInclusive = false,
+}) {
+  if (start === undefined || stop === undefined || start === stop) return false;
+  const place = ([team, n], isAfter) => 10 * team.charCodeAt(0) + (n ?? (isAfter ? 9 : 0));
+  const from = place(start, startInclusive === reversed);
+  const to = place(stop, stopInclusive !== reversed);
+  return reversed ? from < to : from > to;
+}
+
 describe.each(BACKENDS)('$name', ({ open }) => {
   const name = uniqueName();
   let db, close, table;
@@ -72,9 +87,13 @@ describe.each(BACKENDS)('$name', ({ open }) => {
       { requiredKeys: [] },
     );
     for (const [range, limit] of fc.sample(fc.tuple(ranges, fc.integer({ min: 2, max: 7 })), {
-      numRuns: 30,
+      numRuns: 40,
       seed: 1,
     })) {
+      if (isCrossed(range)) {
+        await expect(table.page({ ...range, limit })).rejects.toThrow('lies after its stop');
+        continue;
+      }
       const all = await table.scan(range).toArray();
       const read = (cursor) => table.page({ ...range, limit, cursor });
       const pages = [await read(null)];

@@ -82,15 +82,17 @@ test('closing a follower does not wait for a server that is gone', async () => {
   expect(retries).not.toHaveBeenCalled();
 });
 
-test('a follower polls alone on a server without the shared poll', async () => {
+test('a follower misses no commit when the shared poll fails', async () => {
   const db = await reach('connect');
-  const waits = spyOnServer('feedWait').mockRejectedValue(new IllegalArgumentException('unknown'));
+  const waits = spyOnServer('feedWait').mockRejectedValueOnce(
+    new IllegalArgumentException('failed'),
+  );
   const feeds = follow(db, 1, {});
   for (let i = 0; i < 3; i++) {
     const [[got], tso] = await Promise.all([nextTsos(feeds), put(db)]);
     expect(got).toBe(tso);
   }
-  expect(waits).toHaveBeenCalledOnce();
+  expect(waits.mock.settledResults[0].type).toBe('rejected');
   await feeds[0].return();
 });
 
