@@ -145,6 +145,33 @@ describe.each(backends)('$name', TIMEOUT, ({ open, isNative }) => {
     expect(deaths > 0).toBe(isNative);
   });
 
+  test('a declaration without a required field moves entries, and creates no record', async () => {
+    const name = nextName();
+    const table = await declareTable(db, { name, fields, indexes });
+    const script = await declareTable(db, { name, fields: { n: int, hits: long, note: text } });
+    const writes = [
+      [(row) => script.put(row, { n: 2 }), { n: 2, hits: 1n }],
+      [(row) => script.put(row, { n: 3 }, { ttl: '1h' }), { n: 3, hits: 1n }],
+      [(row) => script.update(row, { note: 'x' }, { remove: ['n'] }), { note: 'x', hits: 1n }],
+      [(row) => script.replace(row, { n: 4 }), { n: 4 }],
+      [(row) => script.increment(row, { hits: 1 }), { n: 1, hits: 2n }],
+      [(put) => script.batch([{ put, values: { n: 5 } }]), { n: 5, hits: 1n }],
+      [(replace) => script.batch([{ replace, values: { hits: 7n } }]), { hits: 7n }],
+      [(increment) => script.batch([{ increment, amounts: { hits: 2 } }]), { n: 1, hits: 3n }],
+    ];
+    for (const [i, [change, record]] of writes.entries()) {
+      await expect(change('absent'), `write ${i}`).rejects.toMatchObject({
+        code: 'RecordNotFoundException',
+      });
+      await table.put(`r${i}`, { owner: 'ada', n: 1, hits: 1n });
+      await change(`r${i}`);
+      expect(await table.get(`r${i}`), `write ${i}`).toEqual({ owner: 'ada', ...record });
+    }
+    expect(await table.raw.exists('absent')).toBe(false);
+    await expectAgreement(table);
+    expect(await verifyIndex(db, name, 'byOwner')).toMatchObject({ records: 8, missing: 0 });
+  });
+
   test('a delete of the newest version removes a field, unless versions are kept', async () => {
     for (const versions of [1, 2]) {
       const name = nextName();
