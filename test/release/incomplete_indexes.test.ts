@@ -4,8 +4,9 @@ import { posix } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, test, vi } from 'vitest';
 import { codecs, declareTable, openReadOnly, restoreBackup } from '../../src/index.ts';
-import { incompleteIndexesOf } from '../../src/base/model/index.ts';
+import { incompleteIndexesOf, readIndexes } from '../../src/base/model/index.ts';
 import { UntypedIndex, verifyIndex } from '../../src/base/records/index.ts';
+import { showIndex } from '../../src/cli/results/typed_description.ts';
 import { openStore } from '../../src/embedded/open.ts';
 import { TestMachine } from '../../src/testing/index.ts';
 
@@ -113,6 +114,35 @@ test('a table that takes no writes is declared, and read in full', async () => {
   const tools = await declareTable(db, { name: 'tools', fields, indexes });
   expect(await incompleteIn(db, 'tools')).toEqual(['byOwner', 'one']);
   expect(await tools.index('byOwner').count({ prefix: ['ada'] })).toBe(4);
+});
+
+test('pages lead past records that are too large for an entry, also once they are gone', async () => {
+  await using db = await openIdle(await unpack());
+  const large = await declareTable(db, { name: 'large', fields, indexes });
+  const states = async () => readIndexes(await db.admin.describeTable('large')).map(showIndex);
+  expect(await states()).toMatchObject([{ state: 'incomplete' }]);
+  const pageAt = async (cursor, reversed) => {
+    const { records, ...cursors } = await large
+      .index('byOwner')
+      .page({ limit: 1, cursor, reversed });
+    return { ...cursors, row: records[0]?.row };
+  };
+  const sorted = ['first', 'big1', 'big2', 'last'];
+  for (const reversed of [false, true]) {
+    const pages = [await pageAt(undefined, reversed)];
+    for (const way of ['next', 'next', 'next', 'previous', 'previous', 'previous'])
+      pages.push(await pageAt(pages.at(-1)![way], reversed));
+    const order = reversed ? sorted.toReversed() : sorted;
+    expect(pages.map(({ row }) => row)).toEqual([0, 1, 2, 3, 2, 1, 0].map((at) => order[at]));
+  }
+
+  const { next } = await large.index('byOwner').page({ limit: 2 });
+  await large.batch([{ delete: 'big1' }, { delete: 'big2' }]);
+  const index = (await declareTable(db, { name: 'large', fields, indexes })).index('byOwner');
+  expect(await states()).toMatchObject([{ state: 'ready' }]);
+  const { records, previous } = await index.page({ cursor: next });
+  expect(records).toMatchObject([{ row: 'last' }]);
+  expect((await index.page({ cursor: previous })).records).toMatchObject([{ row: 'first' }]);
 });
 
 async function restoreSnapshot(db) {

@@ -39,6 +39,11 @@ const many = await declareTable(db, { name: 'many', fields, indexes: { byOwner }
 const rows = Array.from({ length: 3000 }, (_, i) => `r${String(i).padStart(4, '0')}`);
 await many.batch(rows.map((put, n) => ({ put, values: { owner: 'bo', ...(n % 2 && { n }) } })));
 
+const large = await declareTable(db, { name: 'large', fields, indexes: { byOwner } });
+await large.put('first', { owner: 'a', n: 1 });
+for (const row of ['big1', 'big2']) await large.put(row, { owner: 'm'.repeat(40_000) });
+await large.put('last', { owner: 'z', n: 1 });
+
 const loans = await declareTable(db, { name: 'loans', fields, indexes: { byOwner } });
 for (const [n, row] of ['kept', 'cleared', 'moved'].entries())
   await loans.put(row, { owner: 'cy', n });

@@ -24,8 +24,9 @@ interface Position {
 
 /**
  * Returns the page that the options name. `rowOf` returns the key by which a result is ordered in
- * the range. The page also ends with the result that reaches `bytesMax`, so `scan` may stop one result
- * after that. Throws IllegalArgumentException, and as `scan` does.
+ * the range, of `rowLengthMax` bytes at most. The page also ends with the result that reaches
+ * `bytesMax`, so `scan` may stop one result after that. Throws IllegalArgumentException, and as `scan`
+ * does.
  */
 export async function readPage<Row>(
   scan: (options: ScanOptions) => Promise<Result[]>,
@@ -33,6 +34,7 @@ export async function readPage<Row>(
   decode: (result: Result) => Row,
   rowOf: (result: Result) => Uint8Array = (result) => result.row,
   bytesMax: number = Infinity,
+  rowLengthMax: number = ROW_LENGTH_MAX,
 ): Promise<Page<Row>> {
   const {
     cursor,
@@ -47,7 +49,7 @@ export async function readPage<Row>(
   const isFirst = (cursor ?? '') === '';
   // A wrong option is refused even if the cursor replaces it.
   if (!isFirst) toScan(range);
-  const at = isFirst ? null : parseCursor(cursor);
+  const at = isFirst ? null : parseCursor(cursor, rowLengthMax);
   const opposite = at && { row: at.row, flags: at.flags ^ (BACKWARD | INCLUSIVE) };
   // `limit` comes first for the reason that `withOption` gives.
   const [ahead, behind] = await Promise.all([
@@ -94,10 +96,10 @@ const reverse = (range: ScanOptions): ScanOptions => ({
 const toCursor = ({ flags, row }: Position): string =>
   Buffer.concat([Buffer.of(flags), row]).toString('base64url');
 
-function parseCursor(cursor: unknown): Position {
+function parseCursor(cursor: unknown, rowLengthMax: number): Position {
   const bytes = Buffer.from(typeof cursor === 'string' ? cursor : '', 'base64url');
   const at = { flags: bytes[0] ?? 0, row: bytes.subarray(1) };
-  const isRow = at.row.length > 0 && at.row.length <= ROW_LENGTH_MAX;
+  const isRow = at.row.length > 0 && at.row.length <= rowLengthMax;
   if (isRow && at.flags <= (BACKWARD | INCLUSIVE) && toCursor(at) === cursor) return at;
   throw new IllegalArgumentException(
     `${shown(cursor)} is not a cursor: pass the next or previous of a page`,

@@ -23,7 +23,7 @@ export const showIndex = (index: SavedIndex): ShownIndex => ({
   name: index.name,
   on: partNamesOf(index),
   unique: index.isUnique,
-  state: index.state,
+  state: index.state === 'ready' && !index.isComplete ? 'incomplete' : index.state,
 });
 
 export const indexLine = ({ name, on, unique, state }: ShownIndex): string =>

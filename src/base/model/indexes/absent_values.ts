@@ -20,6 +20,13 @@ export function mayHaveRun(row: Uint8Array): boolean {
   return false;
 }
 
+/** Returns the offset after the absent value that begins at `at` with a run of its own, or -1. */
+export function endOfAbsent(row: Uint8Array, at: number): number {
+  const end = at + RUN_LENGTH;
+  while (at < end && row[at] === 0xff) at++;
+  return at === end && row[end] === RUN_LENGTH ? end + 1 : -1;
+}
+
 /**
  * Returns the row with its runs. `starts` are the offsets of its values after the first, and then that
  * of its key. An absent value has no bytes in `plain`.

@@ -26,7 +26,7 @@ import { sizeOfType } from '../column_types/values.ts';
 import { DuplicateValueException, IllegalArgumentException } from '../errors.ts';
 import { prepareColumns } from '../read_spec.ts';
 import type { Result } from '../result.ts';
-import { mayHaveRun, withRuns } from './absent_values.ts';
+import { endOfAbsent, mayHaveRun, withRuns } from './absent_values.ts';
 import { entryFamilyOf, type IndexPart, type SavedIndex } from './definition.ts';
 import { shownKey, type KeyedTable } from '../shown_keys.ts';
 
@@ -116,6 +116,22 @@ export class IndexEntries {
   /** Returns whether an index that is incomplete may lack the entry in this row. */
   mayLack(row: Uint8Array): boolean {
     return this.columns.length > 1 && mayHaveRun(row);
+  }
+
+  /**
+   * Returns an entry's row up to its first absent value, if that is among the first `bounded`.
+   * Returns null otherwise, and if an earlier value may have begun a run.
+   */
+  lackingPrefixOf(row: Uint8Array, bounded: number): Uint8Array | null {
+    let at = ENTRY_PREFIX_LENGTH + 1;
+    for (let i = 1; i < bounded; i++) {
+      const { size, isDescending } = this.columns[i - 1]!;
+      at = size === null ? row.indexOf(isDescending ? 0xff : 0, at) + 1 : at + size;
+      if (row[at] !== 0xff) continue;
+      const end = endOfAbsent(row, at);
+      return end < 0 ? null : row.subarray(0, end);
+    }
+    return null;
   }
 
   /** As `rowOf`, for a result that has the record's indexed columns. */

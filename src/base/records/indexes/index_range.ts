@@ -37,10 +37,17 @@ export interface IndexRange {
 const NO_CELLS: Cells = [];
 
 /** Returns the range of a typed read, which also takes bounds by value. Throws as `directRange` does. */
-export function typedRangeOf(entries: IndexEntries, given: GivenRange): IndexRange {
+export function typedRangeOf(
+  entries: IndexEntries,
+  given: GivenRange,
+  { presence }: RecordSchema,
+): IndexRange {
   refuseUnsetPrefix(given);
   const { startInclusive, stopInclusive, reversed, limit, signal } = given;
-  let bounded = 0;
+  // A row that lacks a required field is no record, so the read need not pass its entries.
+  const { columns } = entries;
+  let bounded = 1;
+  while (bounded < columns.length && presence.required.includes(columns[bounded]!.name)) bounded++;
   const encode = (values: unknown): Cells | undefined => {
     if (values === undefined) return undefined;
     const cells = encodeBound(entries, values);
@@ -56,9 +63,9 @@ export function typedRangeOf(entries: IndexEntries, given: GivenRange): IndexRan
     isByValue = true;
   }
   if (!isByValue && (start === undefined || stop === undefined))
-    return rangeOf(entries, range as CellRange);
+    return rangeOf(entries, range as CellRange, bounded);
   const direct = directRange(range, {
-    descends: entries.columns.map(({ isDescending }) => isDescending),
+    descends: columns.map(({ isDescending }) => isDescending),
     rowOf: (parts) => entries.startOf(parts as Cells).subarray(ENTRY_PREFIX_LENGTH + 1),
   });
   return rangeOf(entries, direct as CellRange, bounded);

@@ -1,7 +1,8 @@
 /** The reads of a typed table through one of its indexes. */
+import { ROW_LENGTH_MAX } from '../../cell/index.ts';
 import { andThen } from '../../../io/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
-import { ENTRY_PREFIX_LENGTH } from '../../model/index.ts';
+import { ENTRY_PREFIX_LENGTH, justAfter } from '../../model/index.ts';
 import { IllegalArgumentException, checkOptionNames, normalizeScan } from '../../model/index.ts';
 import type { AsOf, GroupTransaction, IndexEntries, IndexHost } from '../../model/index.ts';
 import type { PageOptions, Result, ScanOptions, ScanSpec } from '../../model/index.ts';
@@ -182,7 +183,7 @@ export class IndexView {
   ): IndexQuery<ReadPlan> {
     const { plan, asOf } = this.#plan(given, names, selected);
     const entries = this.#known.entriesOf(this.#name);
-    return { plan, range: typedRangeOf(entries, given ?? {}), asOf };
+    return { plan, range: typedRangeOf(entries, given ?? {}, this.#schema), asOf };
   }
 }
 
@@ -251,13 +252,24 @@ export function readIndexPage<Row>(
   decode: (record: Result) => Row,
   bytesMax: number = Infinity,
 ): ReturnType<typeof readPage<Row>> {
+  const specOf = cursor ? specFromCursor : normalizeScan;
   return readPage(
-    (part) => new IndexWalk(reads, entries, normalizeScan(part), bounded, plan).toArray(bytesMax),
+    (part) => new IndexWalk(reads, entries, specOf(part), bounded, plan).toArray(bytesMax),
     { cursor, ...scan },
     decode,
     (record) => entries.placeOf(record)!.subarray(ENTRY_PREFIX_LENGTH),
     bytesMax,
+    Infinity,
   );
+}
+
+/** The cursor of a record that is too large for an entry is longer than any row. */
+function specFromCursor(part: ScanOptions): ScanSpec {
+  const start = part.start as Uint8Array;
+  if (start.length <= ROW_LENGTH_MAX) return normalizeScan(part);
+  const spec = normalizeScan({ ...part, start: '' });
+  const place = part.startInclusive === spec.reversed ? justAfter(start) : start;
+  return spec.reversed ? { ...spec, to: place } : { ...spec, from: place };
 }
 
 /** Returns a scanner of the records in the order of an index. It pins its read point until it ends. */

@@ -1,5 +1,5 @@
 /** Reads records through the entries of an index, and checks each entry against its record. */
-import { compareBytes } from '../../cell/index.ts';
+import { ROW_LENGTH_MAX, afterPrefix, compareBytes } from '../../cell/index.ts';
 import { StoreException, andThen } from '../../../io/index.ts';
 import { justAfter } from '../../model/index.ts';
 import type { IndexEntries, PortableTable, Result, ScanSpec } from '../../model/index.ts';
@@ -18,6 +18,10 @@ export interface RecordRead {
 const STEP_ROWS_MAX = 256;
 /** A walk with a limit of bytes begins with a short step, which shows the size of its records. */
 const FIRST_STEP_ROWS = 8;
+
+/** Entries are shorter than the longest row, so the cut does not change which ones lie in a range. */
+const asBound = (place: Uint8Array): Uint8Array =>
+  place.length > ROW_LENGTH_MAX ? place.subarray(0, ROW_LENGTH_MAX) : place;
 
 /** Returns reads as of a TSO or a time. Without `asOf`, each read has its own read point. */
 export function steadyReadsOf(
@@ -144,7 +148,7 @@ export class IndexWalk {
 
   #scan(limit: number, needsCompleteIndex: boolean): Promise<Result[]> {
     const { columns } = this.#entries.read;
-    const [from, to] = [this.#from, this.#to];
+    const [from, to] = [asBound(this.#from), asBound(this.#to)];
     return this.#reads.scan(
       this.#isReversed
         ? {
@@ -169,14 +173,19 @@ export class IndexWalk {
     return this.#advance(found, await records, limit);
   }
 
-  /** Moves past the entries of a step that has asked for `limit`, and returns its records. */
+  /**
+   * Moves past the entries of a step that has asked for `limit`, and returns its records. If the last
+   * one lacks a bounded field, it also skips the adjacent ones that do.
+   */
   #advance(found: readonly { row: Uint8Array }[], records: Result[], limit: number): Result[] {
     if (records.length < found.length) this.#stepRowsMin = 2 * limit;
     if (records.length > this.#left) records.length = this.#left;
     this.#left = found.length < limit ? 0 : this.#left - records.length;
     const last = found.at(-1)?.row;
-    if (last !== undefined && this.#isReversed) this.#to = last;
-    else if (last !== undefined) this.#from = justAfter(last);
+    if (last === undefined) return records;
+    const lacking = this.#entries.lackingPrefixOf(last, this.#bounded);
+    if (this.#isReversed) this.#to = lacking ?? last;
+    else this.#from = lacking === null ? justAfter(last) : afterPrefix(lacking);
     return records;
   }
 

@@ -1,6 +1,6 @@
 /** The records that lack a later field of an index, in cases that generated programs do not make. */
 import { expect, test, vi } from 'vitest';
-import { codecs, declareTable } from '../../../../src/index.ts';
+import { codecs, declareTable, required } from '../../../../src/index.ts';
 import { incompleteIndexesOf } from '../../../../src/base/model/index.ts';
 import { resumeOrRebuild, verifyIndex } from '../../../../src/base/records/index.ts';
 import { readIndexes } from '../../../../src/base/model/index.ts';
@@ -70,6 +70,43 @@ test('a read that bounds a field does not pass the entries that lack it', async 
   expect(await s.rows({ prefix: ['ada'], gte: ['ada', 0], reversed: true })).toEqual(['due']);
   expect((await requests()) - before).toBe(2);
 });
+
+test.each(['status', 'status desc'])(
+  'a read on %s does not pass the spare entries that lack a required field',
+  async (first) => {
+    const machine = new TestMachine();
+    await using db = await machine.open('/data');
+    const table = await declareTable(db, {
+      name: 't',
+      fields: { status: required(codecs.text), at: required(codecs.int) },
+      ttl: '30d',
+      expiry: 'value',
+      indexes: { x: { on: [first, 'at'] } },
+    });
+    const rows = Array.from({ length: 2000 }, (_, i) => `r${i}`);
+    await table.batch(rows.map((put, at) => ({ put, values: { status: 'new', at } })));
+    await machine.elapse(10);
+    const statusOf = (i) => (i % 2 === 0 ? 'done' : 'lost');
+    await table.batch(rows.map((update, i) => ({ update, values: { status: statusOf(i) } })));
+    const index = table.index('x');
+    const requests = async () => (await db.regions('t'))[0].readRequests;
+    /** Returns the result of a read, and its number of entries plus one for each step of 256 at most. */
+    const measure = async (read) => {
+      const before = await requests();
+      return [await read(), (await requests()) - before];
+    };
+    const last = (range) => async () =>
+      (await index.scan({ ...range, reversed: true, limit: 1 }).toArray())[0].row;
+
+    expect(await measure(last({ prefix: ['done'] }))).toEqual(['r1998', 2]);
+    expect(await measure(() => index.count({ prefix: ['done'] }))).toEqual([1000, 1004]);
+    // Without a prefix, a read skips the spare entries of a status once it has met them.
+    expect(await measure(last({}))).toEqual([first === 'status' ? 'r1999' : 'r1998', 5]);
+    const [count, read] = await measure(() => index.count());
+    expect(count).toBe(2000);
+    expect(read).toBeLessThanOrEqual(2000 + 2 * 256 + 12);
+  },
+);
 
 test.each([
   ['an earlier put', -1000, { ts: -2000 }],
