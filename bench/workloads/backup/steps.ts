@@ -333,7 +333,8 @@ async function fill(
       });
     }
     for (let isDone = false; !isDone;) {
-      const failed = (await table.batch(batch)).find((outcome) => !outcome.ok);
+      const outcomes = await table.batch(batch, { throwOnError: false });
+      const failed = outcomes.find((outcome) => !outcome.ok);
       isDone = failed === undefined;
       // Memory is full until a flush is through; the same puts once more do no harm.
       if (failed?.ok === false) {

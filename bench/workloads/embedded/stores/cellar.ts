@@ -52,10 +52,7 @@ function wrap(
   const store: Store = {
     ...plain,
     async putBatch(keys, records) {
-      if (usage.deletesFirst) {
-        const outcomes = await table.batch(keys.map((key) => ({ delete: key })));
-        for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
-      }
+      if (usage.deletesFirst) await table.batch(keys.map((key) => ({ delete: key })));
       await plain.putBatch(keys, records);
     },
     async flush(loadAgain) {
