@@ -33,6 +33,8 @@ export interface WatchedColumn {
   readonly keyBytes: Uint8Array;
   /** An index has it after its first column. */
   readonly isLater: boolean;
+  /** The first index that has it, which a refusal names. */
+  readonly entries: IndexEntries;
 }
 
 export interface MaintainedIndex {
@@ -73,7 +75,8 @@ export class TableIndexes {
     const later = new Set(
       indexes.flatMap((one) => one.columns.slice(1).map(({ column }) => column)),
     );
-    const positionOf = ({ column, family, qualifier }: IndexEntries['columns'][number]): number => {
+    const positionOf = (entries: IndexEntries, part: number): number => {
+      const { column, family, qualifier } = entries.columns[part]!;
       const at = columns.findIndex(
         (one) => one.family === family && equalBytes(one.qualifier, qualifier),
       );
@@ -82,13 +85,14 @@ export class TableIndexes {
       const familyBytes = Buffer.from(family, 'latin1');
       const keyBytes = Buffer.concat([Buffer.of(family.length), familyBytes, qualifier]);
       const isLater = later.has(column);
-      return columns.push({ familyIndex, family, familyBytes, qualifier, keyBytes, isLater }) - 1;
+      columns.push({ familyIndex, family, familyBytes, qualifier, keyBytes, isLater, entries });
+      return columns.length - 1;
     };
     this.all = indexes.map((entries) => ({
       entries,
       familyIndex: indexOf(entries.index.family),
       familyBytes: Buffer.from(entries.index.family, 'latin1'),
-      columns: entries.columns.map(positionOf),
+      columns: entries.columns.map((_, part) => positionOf(entries, part)),
       hasFamilyTtl: schema.families.some(
         (one) =>
           one.name === entries.columns[0]!.family && familySettings(one).ttlSeconds < TTL_FOREVER,

@@ -94,11 +94,11 @@ export function changeOf(
   let hiddenTs = -1;
   let leastMs = old?.ts ?? 0;
   let usesCommitTime = false;
-  const times = edits.map((edit) => timeOf(buffer, edit));
   const putTimes = old === null ? [] : [old.ts];
   const deletedTimes: number[] = [];
-  for (const [i, edit] of edits.entries()) {
-    const [ts, type] = [times[i]!, buffer.typeOf(edit)];
+  for (const edit of edits) {
+    const ts = timeOf(buffer, edit);
+    const type = buffer.typeOf(edit);
     usesCommitTime ||= ts >= AT_COMMIT;
     leastMs = Math.max(leastMs, ts >= AT_COMMIT ? buffer.floorOf(edit) : ts + 1);
     if (type === TYPE_PUT) {

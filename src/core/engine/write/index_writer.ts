@@ -108,9 +108,8 @@ export class IndexWriter {
         const { next, leastMs, eraseTs } = change;
         const fault =
           change.fault ?? findDeletedPut(keepDeletedCells, next, latestPutTime(mutation, given));
-        const { entries } = indexes.all.find(({ columns }) => columns.includes(at))!;
-        if (fault !== null) throw indexes.bypass(entries, fault.way, fault.remedy);
-        this.#waitFor(mutation, leastMs, { entries }, key);
+        if (fault !== null) throw indexes.bypass(column.entries, fault.way, fault.remedy);
+        this.#waitFor(mutation, leastMs, column, key);
         if (eraseTs >= 0) addErasure(mutation, key, column, eraseTs);
         nexts[at] = next;
         isWritten[at] = true;
