@@ -59,8 +59,7 @@ describe.for(BACKENDS)('$name', { ...TIMEOUT, concurrent: true }, (backend) => {
       await table.delete('a', { columns: ['user'] });
       for (const user of ['bo', 'cy']) await sleep(5).then(() => table.put('a', { user }, SHORT));
       await store.flush();
-      const left = expiry === 'value' && isHBase ? { user: 'deleted' } : null;
-      await until(async () => expect(await table.get('a')).toEqual(left));
+      await until(async () => expect(await table.get('a')).toBeNull());
     },
   );
 

@@ -262,10 +262,16 @@ describe.each(BACKENDS)('$name', (backend) => {
   test('a bigint in a condition is ordered as a signed number', async () => {
     const table = await create();
     const numbers = [-MAX - 1n, -5n, 0n, 30n];
-    for (const stored of numbers) {
-      await table.put('r', { 'f:n': stored });
+    // Nothing is ordered against an absent column, whatever else the row has.
+    for (const stored of [undefined, ...numbers]) {
+      await table.put('r', { 'f:m': 1n, ...(stored !== undefined && { 'f:n': stored }) });
       for (const value of numbers) {
-        const expected = { LESS_OR_EQUAL: value <= stored, GREATER: value > stored };
+        const expected = {
+          LESS: value < stored!,
+          LESS_OR_EQUAL: value <= stored!,
+          GREATER: value > stored!,
+          GREATER_OR_EQUAL: value >= stored!,
+        };
         for (const [operator, holds] of Object.entries(expected)) {
           const condition = { column: 'f:n', operator, value };
           const put = { put: 'r', values: { 'f:q': 'v' } };

@@ -13,6 +13,7 @@ import { encodeCondition, encodeGetOptions } from '../../wire/client/index.ts';
 import { notOnHBase } from '../errors.ts';
 import { toFilterSpec } from '../portable_filter.ts';
 import type { Session } from '../rpc/session.ts';
+import { comparesSigned } from './conditions.ts';
 
 const NO_MUTATIONS: readonly ByteMutation[] = [];
 const DEFAULT_GET: Uint8Array = new Uint8Array(0);
@@ -92,6 +93,14 @@ export function convertCondition(condition: CallerCondition): Uint8Array {
   );
 }
 
+/** HBase's checkAndMutate compares bytes whatever the comparator, so a number needs a filter. */
+function convertCheck(condition: CallerCondition): Uint8Array {
+  const { row, comparison, timeRange, givenValue } = condition;
+  return comparison !== null && typeof givenValue === 'bigint'
+    ? encodeCondition(row, comparesSigned(comparison, givenValue), timeRange)
+    : convertCondition(condition);
+}
+
 /**
  * Returns the action of a request, without the conditions of `mutateRows`, which a Multi cannot
  * carry. Throws UnsupportedOperationException for what HBase lacks.
@@ -102,8 +111,7 @@ export function toAction(request: BatchRequest): Action {
   if (request.kind === 'single') return writeAction(request.mutations[0]!);
   // The server locks the rows in this order.
   const mutations = request.mutations.toSorted((a, b) => compareBytes(a.row, b.row));
-  const condition =
-    request.kind === 'checkAndMutate' ? convertCondition(request.conditions[0]!) : null;
+  const condition = request.kind === 'checkAndMutate' ? convertCheck(request.conditions[0]!) : null;
   return { row: mutations[0]!.row, get: null, mutations, condition, isAtomic: true };
 }
 
