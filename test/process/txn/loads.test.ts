@@ -1,6 +1,5 @@
 /** A two-phase load does what the same operation does on a table, however it reaches the store. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { encodeLine } from '../../../src/protocol/client/txn/load_line.ts';
 import { ApiClient, ExactlyOnceWriter, RemoteTransactions } from '../../../src/index.ts';
 import { connect, startServer } from '../../../src/index.ts';
 import { parseLines } from '../../../src/server/http/api/load_lines.ts';
@@ -146,21 +145,6 @@ test('XA refuses a misplaced option', async () => {
       message: expect.stringContaining("'columns'"),
     });
   }
-});
-
-test.each([
-  [
-    { put: 'r', values: { 'f:': 'a' }, options: { ts: 5, ttl: 9 } },
-    { put: { 'f:': 'YQ==' }, ts: '5', ttl: 9 },
-  ],
-  [{ put: 'r', values: { 'f:a': '' } }, { put: { 'f:a': '' } }],
-  [
-    { delete: 'r', spec: { families: ['g'], columns: [['f', Buffer.from('é')]] } },
-    { delete: ['g:', 'f:é'] },
-  ],
-  [{ delete: 'r' }, { delete: true }],
-])('%j has the short line', (operation, line) => {
-  expect(JSON.parse(encodeLine(operation as never))).toEqual({ row: 'cg==', ...line });
 });
 
 test.each([

@@ -1,8 +1,4 @@
-/**
- * Writes the lines of a load over HTTP (server/http/api/load_lines.ts). A line has the short form
- * wherever that says exactly what the operation does.
- */
-import { isUtf8 } from 'node:buffer';
+/** Writes the lines of a load over HTTP, in the long form of server/http/api/load_lines.ts. */
 import { TYPE_DELETE, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../../base/cell/index.ts';
 import { addLoadCells } from '../../../base/front/index.ts';
 import { splitColumn, toValueBytes } from '../../../base/model/index.ts';
@@ -23,20 +19,10 @@ export function encodeLine(operation: LoadOperation): string {
   const sink = new LineCells();
   const row = base64(addLoadCells(sink, operation));
   const table = operation.table ?? undefined;
-  const { cells, ts, ttl } = sink;
-  if (!('put' in operation)) {
-    const markers = cells.length === 0 ? true : cells.map(encodeMarker);
-    return JSON.stringify({ row, table, delete: markers, ts });
-  }
-  const put: Record<string, string> = {};
-  for (const cell of cells) {
-    const name = shortName(cell);
-    if (name === null || cell.ts !== ts || cell.ttl !== ttl) {
-      return JSON.stringify({ row, table, put: cells.map(encodeCell) });
-    }
-    put[name] = cell.value;
-  }
-  return JSON.stringify({ row, table, put, ts, ttl });
+  const { cells, ts } = sink;
+  if ('put' in operation) return JSON.stringify({ row, table, put: cells.map(encodeCell) });
+  const markers = cells.length === 0 ? true : cells.map(encodeMarker);
+  return JSON.stringify({ row, table, delete: markers, ts });
 }
 
 class LineCells implements CellSink {
@@ -60,23 +46,12 @@ function encodeCell({ family, qualifier, value, ts, ttl }: LineCell): object {
   return { family, qualifier: base64(qualifier), value, ts, ttl };
 }
 
-function encodeMarker(cell: LineCell): string | object {
-  const { family, qualifier, type } = cell;
-  if (type === TYPE_DELETE_FAMILY) return shortName(cell) ?? { family };
+function encodeMarker({ family, qualifier, type }: LineCell): object {
+  if (type === TYPE_DELETE_FAMILY) return { family };
+  if (type === TYPE_DELETE_COLUMN) return { family, qualifier: base64(qualifier) };
   if (type === TYPE_DELETE) return { family, qualifier: base64(qualifier), version: true };
-  if (type !== TYPE_DELETE_COLUMN) return { family, version: true };
-  // In a delete, the short name of the empty qualifier stands for the whole family.
-  const name = qualifier.length === 0 ? null : shortName(cell);
-  return name ?? { family, qualifier: base64(qualifier) };
+  return { family, version: true };
 }
 
-/** Returns `family:qualifier`, or null if the server would read another column from that. */
-function shortName({ family, qualifier }: LineCell): string | null {
-  if (family.includes(':') || !isUtf8(qualifier)) return null;
-  return `${family}:${asBuffer(qualifier).toString()}`;
-}
-
-const asBuffer = (bytes: Uint8Array): Buffer =>
-  Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-
-const base64 = (bytes: Uint8Array): string => asBuffer(bytes).toString('base64');
+const base64 = ({ buffer, byteOffset, length }: Uint8Array): string =>
+  Buffer.from(buffer, byteOffset, length).toString('base64');
