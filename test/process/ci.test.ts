@@ -10,6 +10,7 @@ import { scratchFolder } from '../support/processes.ts';
 const RECORDERS = [
   'test/interop/clients/shell/record_answers.sh',
   'test/release/write_data.mjs',
+  'test/release/write_indexes.mjs',
   'test/release/write_migrations.mjs',
 ];
 /** Helpers that `findNamed` misses: a Python import, and scripts or callers without an extension. */

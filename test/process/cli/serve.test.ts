@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { programName, shellWord } from '../../../src/cli/runtime/program_name.ts';
 import { runServe } from '../../../src/cli/server/serve.ts';
 import type { ServeHost, ServeOptions } from '../../../src/cli/server/serve.ts';
-import { openEmbedded } from '../../../src/embedded/index.ts';
+import { openEmbedded, openStore } from '../../../src/embedded/index.ts';
 import { FolderLockedException, realEnv } from '../../../src/io/index.ts';
 import { BindException } from '../../../src/server/index.ts';
 
@@ -49,7 +49,7 @@ class Run {
     this.#ready = new Promise((resolve) => (ready = resolve));
     const host: ServeHost = {
       env: realEnv({ workersMax: 0 }),
-      open: openEmbedded,
+      open: (folder, given = {}) => openStore(folder, given, 'server'),
       stdout: {
         write: (text) => {
           this.out += text;

@@ -85,8 +85,9 @@ function load(isUnderTest: boolean): Any {
   vi.stubEnv('VITEST', '');
   vi.stubEnv('NODE_ENV', isUnderTest ? 'test' : 'production');
   try {
-    const [library, testing] = ['library', 'testing'].map((name) => `${dist}/bundle/${name}.cjs`);
-    return { ...require(library!), ...require(testing!) };
+    const library = require(`${dist}/bundle/library.cjs`);
+    // Loading `cellardb/testing` turns the checks on.
+    return isUnderTest ? { ...library, ...require(`${dist}/bundle/testing.cjs`) } : library;
   } finally {
     vi.unstubAllEnvs();
   }
@@ -135,13 +136,23 @@ function transact(db: Any, tables: Any, given: Transaction, repeatsNothing: bool
   return given.hasPrefix ? tables.wallets.transact({ prefix: ['ada'] }, work) : db.transact(work);
 }
 
-async function run(cellar: Any, program: Transaction, options: Any) {
-  const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
-  const hooks = manualHooks();
+/** Returns a store with the tables: a fixture's in a test, and a plain one in production. */
+async function openStore(cellar: Any, options: Any): Promise<Any> {
   const setUp = (db: Any): Promise<Any> => declareTables(cellar, db);
-  const store = cellar.storeFixture(hooks, { ...options, logger, setUp });
+  if (cellar.storeFixture === undefined) {
+    const db = await cellar.open(undefined, { ...options, inMemory: true });
+    return { db, value: await setUp(db), end: () => db.close() };
+  }
+  const hooks = manualHooks();
+  const fixture = cellar.storeFixture(hooks, { ...options, setUp });
   await hooks.start();
   await hooks.reset();
+  return { db: fixture.db, value: fixture.value, end: () => hooks.end() };
+}
+
+async function run(cellar: Any, program: Transaction, options: Any) {
+  const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  const store = await openStore(cellar, { ...options, logger });
   const { value, error } = await transact(
     store.db,
     store.value,
@@ -149,7 +160,7 @@ async function run(cellar: Any, program: Transaction, options: Any) {
     options.retryTransactions === true,
   ).catch((error: unknown) => ({ error }));
   const rows = await Promise.all(TABLES.map((name) => store.value[name].scan().toArray()));
-  await hooks.end();
+  await store.end();
   return {
     hasThrown: error?.mistake !== undefined,
     hasWarned: logger.warn.mock.calls.some(([{ code }]) => /_BESIDE_TX$/.test(code)),

@@ -113,7 +113,9 @@ test('50 kills of the holder lose and repeat nothing, and backups from outside r
   })().catch(fail);
   for (let kills = 0; kills < 50; kills++) {
     await progress();
-    if (kills % 10 === 5) await until(() => backups.length > kills / 10);
+    // A job gives up after ten lost attempts, which a backup on a busy machine would reach.
+    const taken = backups.length;
+    if (kills % 5 === 4) await until(() => backups.length > taken);
     const holder = await until(async () => workers.get((await holderOf(folder))!));
     await kill(holder);
     workers.delete(holder.pid!);

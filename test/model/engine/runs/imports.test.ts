@@ -59,7 +59,9 @@ function untyped(random: SeededRandom, nowMs: number): Scenario {
 /** Sparse records with indexes and deadlines, of which some were changed or deleted. */
 function declared(random: SeededRandom): Scenario {
   const hasDeadlines = random.chance(0.4);
-  const more = hasDeadlines ? { expiry: 'record', ttl: '1d' } : pick(random, {}, { ttl: '1d' });
+  const more = hasDeadlines
+    ? { expiry: 'record', ttl: '1d' }
+    : pick(random, {}, { expiry: 'value', ttl: '1d' });
   const hasDuplicate = random.chance(0.15);
   const isCreated = !hasDuplicate && random.chance(0.4);
   return {
