@@ -255,7 +255,7 @@ type Selecting<Options, S> = Options & SelectOption<S>;
 
 /**
  * The reads through an index whose fields have the values `V`. They yield records in the order of
- * those values, and then of their keys. A record that lacks one of the fields is not in the index.
+ * those values, and then of their keys. A record that lacks the first field is not in the index.
  * They throw IndexNotReadyException, and as the reads of the table do.
  */
 export interface TableIndex<C, K, V, R = true> {

@@ -377,7 +377,7 @@ export class SchemaChanges {
     });
   }
 
-  /** Marks an index as incomplete, which also starts its completion anew. */
+  /** Marks an index as incomplete, which also restarts its completion. */
   markIncomplete(table: TableState, family: string): Promise<void> {
     return this.inOrder(() => this.#setCompleteness(table, family, false));
   }
