@@ -276,7 +276,10 @@ export class Workload {
 
   #condition(): ColumnCondition {
     const isNumber = this.chance(0.3);
-    const value = isNumber ? BigInt(this.#random.int(20)) : `v${this.#random.int(1000)}`;
+    // The model orders bytes, as HBase's clients do. A bigint would be ordered as a number.
+    const value = isNumber
+      ? Uint8Array.of(0, 0, 0, 0, 0, 0, 0, this.#random.int(20))
+      : `v${this.#random.int(1000)}`;
     return {
       column: this.#column(isNumber ? 1 : 0),
       value: this.chance(0.35) ? null : value,
