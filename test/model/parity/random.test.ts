@@ -1,5 +1,6 @@
 /** Seeded random writes on tables with random settings: every path does what the first does. */
 import { expect, test } from 'vitest';
+import { toValueBytes } from '../../../src/base/model/index.ts';
 import { append, increment, put, remove } from './cases.ts';
 import {
   AHEAD,
@@ -107,10 +108,13 @@ class Generator {
     const operator = this.pick(...OPERATORS);
     return {
       mutations,
-      condition: { column: this.column(), operator, value: this.value(), ...more },
+      condition: { column: this.column(), operator, value: asBytes(this.value()), ...more },
     };
   }
 }
+
+/** The Node API would order a bigint as a number, which HBase's clients cannot ask for. */
+const asBytes = (value) => (typeof value === 'bigint' ? toValueBytes(value) : value);
 
 test.each(seeds(12))('seed %i', async (seed) => {
   await using context = await startContext();
