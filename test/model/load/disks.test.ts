@@ -30,7 +30,9 @@ test.each(seeds(5))('the disk fills at each step: seed %i', { timeout: 300_000 }
   expect([isDirect, ...new Set(steps)]).toEqual([true, 'spill', 'note', 'file', 'commit']);
   const ends = [...new Set(steps)].map((kind) => steps.lastIndexOf(kind));
   for (const step of new Set([...ends, ...sampled([...steps.keys()])])) {
-    const filled = await loadFilling(step);
+    let filled = await loadFilling(step);
+    // A timer's write of the manifest shifts the steps, so a run may end before the disk has filled.
+    for (let at = step; filled.steps.length <= at;) filled = await loadFilling(--at);
     expect(filled.seen, `step ${step}: ${steps[step]}`).toEqual(seen);
     if (ends.includes(step)) expect(filled.isDirect, steps[step]).toBe(false);
   }
