@@ -19,6 +19,7 @@ export * from './indexes/index_verify.ts';
 export { checkedRecords, steadyReadsOf } from './indexes/index_walk.ts';
 export { KnownIndexes } from './indexes/known_indexes.ts';
 export * from './indexes/untyped_index.ts';
+export * from './record_check.ts';
 export { RecordPresence } from './record_presence.ts';
 export * from './tool_table.ts';
 export * from './typed_table.ts';

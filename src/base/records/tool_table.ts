@@ -1,8 +1,7 @@
 /** The table through which the command line and the console write, by its saved types alone. */
 import { overriding } from '../../io/index.ts';
 import { firstKeyOnlyFilter } from '../filter/index.ts';
-import { TYPES_ATTRIBUTE, columnName, familyOfName, fieldTypeIn } from '../model/index.ts';
-import { mapsOfFamily, readSavedTypes } from '../model/index.ts';
+import { TYPES_ATTRIBUTE, columnName, familyOfName, readSavedTypes } from '../model/index.ts';
 import type { Condition, IndexHolder, PortableConnection, PortableTable } from '../model/index.ts';
 import { cellKeysOf, toByteMutation, type CallerMutation } from '../mutation/index.ts';
 import { withRecordExpiry } from './expiry/expiring_table.ts';
@@ -10,6 +9,7 @@ import { familyTtlMs, readExpiryRule } from './expiry/expiry_rule.ts';
 import { needsRewrite } from './expiry/rewrite.ts';
 import { maintaining } from './indexes/hbase_indexes.ts';
 import { KnownIndexes } from './indexes/known_indexes.ts';
+import { ownerOf } from './record_check.ts';
 import { RecordPresence, columnOfSavedName } from './record_presence.ts';
 import { ownTable } from './own_table.ts';
 
@@ -33,13 +33,13 @@ export async function openToolTable(
   if (described?.attributes[TYPES_ATTRIBUTE] === undefined) return ownTable(db, name);
   const table = keepingRecords(db, name, described, puts);
   if (puts !== 'edits' || !readSavedTypes(described).isDeclared) return table;
-  const rule = readExpiryRule(described);
+  const [rule, saved] = [readExpiryRule(described), readSavedTypes(described)];
   const put: PortableTable['put'] = async (row, values, options) => {
     const mutation = { put: row, values, options };
     const checked = toByteMutation(mutation);
     // The rewrite of an expiring record has its own condition.
     if (rule !== null && needsRewrite(rule, checked)) return table.put(row, values, options);
-    const families = new Set(columnsOf(checked).map((column) => ownerOf(described, column)));
+    const families = new Set(columnsOf(checked).map((column) => ownerOf(saved, column)));
     const conditions = [...families].map((family) => ({ row, ...presenceOf(described, family) }));
     const { processed, tso } = await ownTable(db, name).mutateRows([mutation], { conditions });
     return processed ? tso : null;
@@ -70,16 +70,6 @@ function keepingRecords(
     presence: null,
     creates: puts !== 'edits',
   });
-}
-
-/** Returns the family of the declaration that has this column, or null if none is known. */
-function ownerOf(table: IndexHolder, column: string): string | null {
-  const saved = readSavedTypes(table);
-  if (fieldTypeIn(saved, column) === undefined) return null;
-  const family = familyOfName(column);
-  if (!saved.maps.has(family)) return family;
-  const owners = [...saved.owners.values(), ...[...saved.fields.keys()].map(familyOfName)];
-  return owners.find((owner) => mapsOfFamily(saved, owner).includes(family)) ?? null;
 }
 
 /** Returns the condition that a row has a record of this family's declaration, or for null any cell. */

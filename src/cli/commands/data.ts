@@ -103,7 +103,7 @@ function addPut(program: Command, context: CliContext): void {
           const types = await TableTypes.read(context, store, table);
           const key = types.row(row);
           const cells = pairs.map((pair) => types.cell(key, ...pair));
-          await types.checkRequired(store.table(table), key, cells);
+          await types.check.checkRequired(store.table(table), key, cells);
           const options = writeOptionsOf(flags);
           const records = await types.writable(store, table);
           const tso = await records.put(key, cells, options);
@@ -142,7 +142,7 @@ function addIncrement(program: Command, context: CliContext): void {
           const column = types.column(word);
           const amounts = { [column]: step };
           types.checkUpdate(key, column, 'increment');
-          await types.checkRequired(store.table(table), key, [splitColumn(column)]);
+          await types.check.checkRequired(store.table(table), key, [splitColumn(column)]);
           const records = await types.writable(store, table);
           const { result, tso } = await records.increment(key, amounts, writeOptionsOf(flags));
           const value = result?.int64(column) ?? null;
@@ -174,7 +174,7 @@ function addAppend(program: Command, context: CliContext): void {
           const column = types.column(word);
           const values = { [column]: fromStringBinary(text) };
           types.checkUpdate(key, column, 'append to');
-          await types.checkRequired(store.table(table), key, [splitColumn(column)]);
+          await types.check.checkRequired(store.table(table), key, [splitColumn(column)]);
           const records = await types.writable(store, table);
           const { result, tso } = await records.append(key, values, writeOptionsOf(flags));
           const value = result?.value(column) ?? new Uint8Array(0);
@@ -327,9 +327,10 @@ function addDelete(program: Command, context: CliContext): void {
         const types = await TableTypes.read(context, store, table);
         const named = columns.map(types.column);
         const spec = deleteSpecOf(flags, named);
-        types.checkDelete(named);
+        const key = types.row(row);
+        await types.check.checkDelete(store.table(table), key, spec);
         const records = await types.writable(store, table);
-        const tso = await records.delete(types.row(row), spec);
+        const tso = await records.delete(key, spec);
         const what = columns.length === 0 ? '' : `${columns.join(', ')} of `;
         printer.either({ table, row, tso }, `Deleted ${what}row ${row}`);
       });

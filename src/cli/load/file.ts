@@ -1,9 +1,10 @@
 /** The input of a load: opens it for a pass in the form that fits, and checks it before the load. */
 import { hasCodecs } from '../../base/model/index.ts';
+import { RecordCheck, checkKey, lacksFields } from '../../base/records/index.ts';
 import { TextReader, UnreadableFileException } from '../../base/text/index.ts';
-import { RecordCheck, checkKey, lacksField } from '../options/record_check.ts';
 import type { CliIo } from '../runtime/context.ts';
 import { escapeControls } from '../runtime/output.ts';
+import { checkCellLines } from './cell_lines.ts';
 import type { FieldRole } from './columns.ts';
 import { columnsEncoding, planColumns } from './columns_form.ts';
 import { planHeader } from './header_form.ts';
@@ -92,7 +93,8 @@ export class LoadFile {
           : planHeader(reader, sample, flags, context, warn);
       } else plan = await planColumns(reader, roles, flags, warn);
       if (!hasCodecs(context.saved)) return { input, plan };
-      return { input, plan: { ...plan, lines: checkRecords(plan, context, flags) } };
+      const lines = checkCellLines(checkRecords(plan, context, flags), plan, context);
+      return { input, plan: { ...plan, lines } };
     } catch (error) {
       await reader.close();
       throw error;
@@ -140,8 +142,8 @@ async function* checkRecords(
       }
       if (hasField && !put.hasValidKey) checkKey(put.row, saved, remedy);
       if (found.length === saved.required.size || plan.hasCellLines?.() === true) return;
-      const [missing] = check.missingFields(listCells(put));
-      if (missing !== undefined) throw lacksField(missing);
+      const missing = check.missingFields(listCells(put));
+      if (missing.length > 0) throw lacksFields(missing);
     };
     yield lines.map((one) => checkLine(one, requireRecord));
   }

@@ -2,10 +2,9 @@
 import type { CopiedIndexes, ExpiryRule } from '../../base/records/index.ts';
 import { fromStringBinary } from '../../base/cell/index.ts';
 import type { RemoteConnection } from '../../protocol/client/index.ts';
-import { openToolTable, readExpiryRule } from '../../base/records/index.ts';
+import { RecordCheck, checkKey, openToolTable, readExpiryRule } from '../../base/records/index.ts';
 import { StoreException } from '../../io/index.ts';
 import {
-  canonicalName,
   codecs,
   columnName,
   encodeShown,
@@ -33,7 +32,6 @@ import type {
 import type { IndexHolder, PortableTable, ScanOptions } from '../../base/model/index.ts';
 import { parseExactJson } from '../../base/text/index.ts';
 import { parseColumn } from '../options/arguments.ts';
-import { RecordCheck, checkKey, lacksField } from '../options/record_check.ts';
 import { findQualified, withConditions } from '../options/where.ts';
 import { UsageError, type CliContext, type TargetConnection } from '../runtime/context.ts';
 import type { Target } from './target.ts';
@@ -180,24 +178,8 @@ export class TableTypes {
     checkKey(row, this.saved, '');
   }
 
-  /** Throws IllegalArgumentException if these cells would leave a row without a required field. */
-  async checkRequired(
-    table: PortableTable,
-    row: Uint8Array,
-    cells: readonly Pick<CellInput, 'family' | 'qualifier'>[],
-  ): Promise<void> {
-    for (const name of new RecordCheck(this.saved).missingFields(cells)) {
-      if (!(await table.exists(row, { columns: [parseColumn(name)] }))) throw lacksField(name);
-    }
-  }
-
-  /** Throws UsageError if a delete of these columns would leave a row without a required field. */
-  checkDelete(columns: readonly string[]): void {
-    const needed = columns.find((column) => this.saved.required.has(canonicalName(column)));
-    if (needed === undefined) return;
-    throw new UsageError(
-      `cannot delete ${needed}: it is a required field, so delete the whole row`,
-    );
+  get check(): RecordCheck {
+    return new RecordCheck(this.saved);
   }
 
   /** Returns the table for writes. They keep its indexes and the expiry of its records. */

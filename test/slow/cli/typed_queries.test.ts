@@ -61,6 +61,22 @@ test.each(['--json', '--format jsonl'])('scan %s loads as equal records', async 
   expect(await records('copy')).toEqual(await records('t'));
 });
 
+test('cells without a required field load into stored records, but make no new row', async () => {
+  const { cli, records, run } = await store();
+  const cells = (await run('scan t --json')).stdout.split('\n');
+  const isLeftOut = (line) => line.includes('"owner"') && line.includes('ada');
+  await cli.writeFile('/in', cells.filter((line) => !isLeftOut(line)).join('\n'));
+  expect(await run('load t /in --typed')).toMatchObject({ status: 0, stderr: '' });
+  expect(await run('load copy /in --typed')).toMatchObject({
+    status: 1,
+    stderr: expect.stringMatching(/has 4 bad line.*required field d:owner/s),
+  });
+  expect((await run('count copy')).stdout).toBe('0 row(s)\n');
+  await run('load copy /in --typed --max-errors 4');
+  expect((await run('count copy')).stdout).toBe('2 row(s)\n');
+  expect(await records('copy')).toEqual((await records('t')).slice(1));
+});
+
 test.each(['', ' --key _row'])('a spreadsheet may move _row and rename a map%s', async (key) => {
   const { cli, records, run } = await store();
   await cli.writeFile('/in', 'Docs;Owner;_ROW\n"{""k"":1}";\\x3Dada;[z, 2026-03-14]\n');
@@ -122,6 +138,7 @@ test.each([
   [['count', 't', '--where', 'seen > 2024-01-01'], 'name one key'],
   [['count', 't', '--where', '!d:tmep'], 'has no type'],
   [['delete', 't', '[a, 2026-03-14]', 'd:owner'], 'required field'],
+  [['delete', 't', '[a, 2026-03-14]', 'd'], 'required field'],
   [['put', 'copy', '[z, 2026-03-14]', 'd:temp', '5'], 'required field d:owner'],
   [['put', 't', '[a, 2026-03-14]', 'seen:x', 'soon'], 'not a date'],
   [['append', 't', '[a, 2026-03-14]', 'd:firmware', 'x'], 'has a default'],

@@ -1,11 +1,12 @@
 /**
- * The routes that change one row. Each request is one commit and returns its TSO.
+ * The routes that change one row. Each request is one commit and returns its TSO. A write that
+ * would break a typed table's record is refused.
  *
  *     POST /api/tables/NAME/put       {"row":"r","cells":{"f:q":"v"},"ts":…}
  *     POST /api/tables/NAME/delete    {"row":"r","columns":["f","g:q"],"ts":…}
  */
-import { openToolTable } from '../../../base/records/index.ts';
-import { RecordNotFoundException } from '../../../base/model/index.ts';
+import { RecordCheck, openToolTable } from '../../../base/records/index.ts';
+import { RecordNotFoundException, readSavedTypes } from '../../../base/model/index.ts';
 import type { CellInput, DeleteSpec, HiddenPut, Table } from '../../../base/model/index.ts';
 import { byteTextOf, rowOf, selectionOf } from './byte_text.ts';
 import type { ApiDependencies } from './dependencies.ts';
@@ -14,28 +15,32 @@ import type { Parameters } from './request.ts';
 import type { Router } from '../router.ts';
 
 export function addRowWriteRoutes(router: Router, { connection }: ApiDependencies): void {
-  const open = async (name: string, isEdit = false): Promise<Table> =>
+  const open = async (name: string, isEdit = false): Promise<[Table, RecordCheck]> => {
     // The write reports a table that does not exist.
-    openToolTable(
-      connection,
-      name,
-      await connection.admin.describeTable(name).catch(() => null),
-      isEdit ? 'edits' : 'cells',
-    ) as Promise<Table>;
+    const described = await connection.admin.describeTable(name).catch(() => null);
+    const table = await openToolTable(connection, name, described, isEdit ? 'edits' : 'cells');
+    return [table as Table, new RecordCheck(readSavedTypes(described))];
+  };
   router.addJson('POST /api/tables/:table/put', async (body, request) => {
     const hidden: string[] = [];
     const onHidden = ({ family, qualifier }: HiddenPut): void => {
       hidden.push(`${family}:${byteTextOf(body).write(qualifier)}`);
     };
-    const table = await open(tableNameOf(request), flagOf(body, 'edit'));
-    const tso = await table.put(rowOf(body), cellsOf(body), { ...timestampOf(body), onHidden });
+    const [row, cells, isEdit] = [rowOf(body), cellsOf(body), flagOf(body, 'edit')];
+    const [table, check] = await open(tableNameOf(request), isEdit);
+    check.checkValues(row, cells);
+    // An edit creates no row, and may add the fields that one lacks one by one.
+    if (!isEdit) await check.checkRequired(table, row, cells);
+    const tso = await table.put(row, cells, { ...timestampOf(body), onHidden });
     if (tso === null)
       throw new RecordNotFoundException('Cannot edit the record: it has expired, or was deleted');
     return { tso: String(tso), hidden };
   });
   router.addJson('POST /api/tables/:table/delete', async (body, request) => {
-    const table = await open(tableNameOf(request));
-    const tso = await table.delete(rowOf(body), deleteOf(body));
+    const [row, spec] = [rowOf(body), deleteOf(body)];
+    const [table, check] = await open(tableNameOf(request));
+    await check.checkDelete(table, row, spec);
+    const tso = await table.delete(row, spec);
     return { tso: String(tso) };
   });
 }

@@ -1,4 +1,4 @@
-/** The console's edit of a cell changes a record, and never brings one back. */
+/** The console's edit of a cell changes a record, and never brings one back or breaks one. */
 import { expect, onTestFinished, test } from 'vitest';
 import {
   codecs,
@@ -20,15 +20,16 @@ async function start(more = {}) {
   const server = await startServer({ connection: store, http: { port: 0 } });
   onTestFinished(() => server.close().then(() => store.close()));
   const table = await declareTable(store, { name: 't', fields: FIELDS, ...more });
-  const put = async (cells, body = {}) => {
-    const response = await fetch(`${server.addresses.http}/api/tables/t/put`, {
+  const post = async (route, body) => {
+    const response = await fetch(`${server.addresses.http}/api/tables/t/${route}`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ row: 'ada', cells, edit: true, ...body }),
+      body: JSON.stringify(body),
     });
     return { ...(await response.json()), status: response.status };
   };
-  return { store, clock, table, put };
+  const put = (cells, body = {}) => post('put', { row: 'ada', cells, edit: true, ...body });
+  return { store, clock, table, put, post };
 }
 
 const REFUSED = { status: 400, message: expect.stringContaining('was deleted') };
@@ -100,4 +101,40 @@ test('no edit outlives a delete that runs beside it', async () => {
   await table.delete('ada');
   await Promise.all(edits);
   expect(await table.raw.get('ada')).toBe(null);
+});
+
+test.each([
+  ['put', { row: 'ada', cells: { 'd:email': 'a\\xFFb' } }, 'cannot decode'],
+  ['put', { row: 'ada', cells: { 'tags:a': '\\xFF' }, edit: true }, 'cannot decode'],
+  ['put', { row: 'bo', cells: { 'd:größe': 'l' } }, 'required field d:email'],
+  ['put', { row: 'bo', cells: { 'tags:a': 'b' } }, 'required field d:email'],
+  ['delete', { row: 'ada', columns: ['d:email'] }, 'cannot delete d:email'],
+  ['delete', { row: 'ada', columns: ['d'] }, 'cannot delete d:email'],
+  ['delete', { row: 'ada', ts: 5 }, 'cannot delete d:email'],
+])('%s of %j is refused', async (route, body, message) => {
+  const { table, post } = await start();
+  await table.put('ada', ADA, { ts: 5 });
+  await table.update('ada', { größe: 'm' });
+  expect(await post(route, body)).toMatchObject({
+    status: 400,
+    message: expect.stringContaining(message),
+  });
+  expect([await table.raw.count(), await table.get('ada')]).toEqual([1, ADA]);
+});
+
+test.each([
+  ['put', { row: 'ada', cells: { 'd:größe': 'l' } }, { ...ADA, größe: 'l' }],
+  ['put', { row: 'bo', cells: { 'd:undeclared': '\\xFF', 'n:text': 'a' } }, ADA],
+  ['delete', { row: 'ada', columns: ['tags', 'n'] }, { ...ADA, tags: {} }],
+  ['delete', { row: 'ada', ts: 4 }, ADA],
+  ['delete', { row: 'ada', ts: 5 }, null],
+  ['delete', { row: 'ada', columns: ['d', 'tags'] }, null],
+  ['delete', { row: 'ada', columns: ['d', 'tags:a'] }, null],
+])('%s of %j leaves whole records', async (route, body, want) => {
+  const { store, table, post } = await start();
+  await store.admin.addFamily('t', 'n');
+  await declareTable(store, { name: 't', family: 'n', fields: { text: required(codecs.text) } });
+  await table.put('ada', ADA, { ts: 5 });
+  await table.raw.put('ada', { 'n:text': 'a' });
+  expect([(await post(route, body)).status, await table.get('ada')]).toEqual([200, want]);
 });

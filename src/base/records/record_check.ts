@@ -1,16 +1,14 @@
-/** Keeps `put` and `load` from writing what the program of a typed table could not read. */
-import { exactText } from '../../base/cell/index.ts';
-import {
-  IllegalArgumentException,
-  codecs,
-  columnName,
-  fieldTypeIn,
-  fitsType,
-  shownTypeOf,
-  sizeOfType,
-  toValueBytes,
-} from '../../base/model/index.ts';
-import type { CellInput, FieldType, SavedTypes, ValueType } from '../../base/model/index.ts';
+/**
+ * Keeps the command line, the console and the HTTP API's row routes from writing what the program of
+ * a typed table could not read.
+ */
+import { exactText } from '../cell/index.ts';
+import { IllegalArgumentException, codecs, columnName, familyOfName } from '../model/index.ts';
+import { fieldTypeIn, fitsType, mapsOfFamily, shownTypeOf, sizeOfType } from '../model/index.ts';
+import { splitColumn, toValueBytes } from '../model/index.ts';
+import type { Cell, CellInput, DeleteSpec, FieldType, PortableTable } from '../model/index.ts';
+import type { SavedTypes, ValueType } from '../model/index.ts';
+import { columnOfSavedName } from './record_presence.ts';
 
 type CellName = Pick<CellInput, 'family' | 'qualifier'>;
 
@@ -21,6 +19,8 @@ export interface CheckedColumn {
   readonly type: FieldType | undefined;
   readonly given: ValueType | undefined;
   readonly isRequired: boolean;
+  /** The required fields of the declaration that has this column. */
+  readonly needs: readonly string[];
   readonly accepts: (value: CellInput['value']) => boolean;
 }
 
@@ -71,14 +71,45 @@ export class RecordCheck {
     );
   }
 
-  /** Returns the required fields that these cells lack; none if they have no field at all. */
+  /** Returns the fields that the declarations of these cells require, and that the cells lack. */
   missingFields(cells: readonly CellName[]): string[] {
-    const missing: string[] = [];
-    for (const name of this.#saved.required)
-      if (!cells.some((cell) => this.columnOf(cell).name === name)) missing.push(name);
-    return missing.length > 0 && cells.every((cell) => this.columnOf(cell).type === undefined)
-      ? []
-      : missing;
+    const columns = cells.map((cell) => this.columnOf(cell));
+    const missing = new Set(columns.flatMap(({ needs }) => needs));
+    for (const { name } of columns) missing.delete(name);
+    return [...missing];
+  }
+
+  /** Throws IllegalArgumentException if neither the cells nor the stored row have a required field. */
+  async checkRequired(
+    table: PortableTable,
+    row: Uint8Array,
+    cells: readonly CellName[],
+  ): Promise<void> {
+    const absent = await findAbsent(table, row, this.missingFields(cells));
+    if (absent.length > 0) throw lacksFields(absent);
+  }
+
+  /**
+   * Throws IllegalArgumentException if a delete names a required field, or would take one from a
+   * record of which other fields stay.
+   */
+  async checkDelete(table: PortableTable, row: Uint8Array, spec: DeleteSpec): Promise<void> {
+    const { families = [], columns = [], versions = [], ts } = spec;
+    const named = [...columns, ...versions].map((one) => this.columnOf(splitColumn(one)));
+    const needed = named.find(({ isRequired }) => isRequired);
+    if (needed !== undefined) throw removesField(needed.name);
+    const isOfRow = families.length + named.length === 0;
+    const mayCut = isOfRow ? ts !== undefined : families.length > 0;
+    if (!mayCut || this.#saved.required.size === 0) return;
+    const isDeleted = (cell: Cell): boolean =>
+      (ts === undefined || cell.ts <= Number(ts)) &&
+      (isOfRow ||
+        families.includes(cell.family) ||
+        named.some(({ name }) => name === this.columnOf(cell).name));
+    const cells = (await table.get(row))?.cells ?? [];
+    const lost = this.missingFields(cells.filter((cell) => !isDeleted(cell)));
+    const cut = cells.find((cell) => lost.includes(this.columnOf(cell).name));
+    if (cut !== undefined) throw removesField(this.columnOf(cut).name);
   }
 
   /** Returns the rules of a column. */
@@ -88,12 +119,17 @@ export class RecordCheck {
     const name = columnName(family, toValueBytes(qualifier));
     const [type, given] = [fieldTypeIn(this.#saved, name), this.#encodedAs(name)];
     const isRequired = this.#saved.required.has(name);
+    const owner = ownerOf(this.#saved, name);
+    const needs = [...(type === undefined ? [] : this.#saved.required)].filter(
+      (field) => owner === null || familyOfName(field) === owner,
+    );
     const column = {
       family,
       name,
       type,
       given,
       isRequired,
+      needs,
       accepts: valueTest(type ?? 'binary', given),
     };
     this.#columns.set(qualifier, column);
@@ -101,9 +137,37 @@ export class RecordCheck {
   }
 }
 
-export const lacksField = (column: string): Error =>
+/** Returns the family of the declaration that has this column, or null if none is known. */
+export function ownerOf(saved: SavedTypes, column: string): string | null {
+  if (fieldTypeIn(saved, column) === undefined) return null;
+  const family = familyOfName(column);
+  if (!saved.maps.has(family)) return family;
+  const owners = [...saved.owners.values(), ...[...saved.fields.keys()].map(familyOfName)];
+  return owners.find((owner) => mapsOfFamily(saved, owner).includes(family)) ?? null;
+}
+
+/** Returns those of these fields that the stored row lacks. */
+export async function findAbsent(
+  table: PortableTable,
+  row: Uint8Array,
+  fields: readonly string[],
+): Promise<string[]> {
+  const found = await Promise.all(
+    fields.map((name) => table.exists(row, { columns: [columnOfSavedName(name)] })),
+  );
+  return fields.filter((_, at) => !found[at]);
+}
+
+/** Returns the refusal of a row without these required fields. */
+export const lacksFields = (fields: readonly string[]): Error =>
   new IllegalArgumentException(
-    `the required field ${column} is missing, so the table's program could not read the row`,
+    `the row would lack the required field ${fields.join(' and ')}: ` +
+      'give all required fields in one cellar put, or in one line of cellar load',
+  );
+
+const removesField = (field: string): Error =>
+  new IllegalArgumentException(
+    `cannot delete ${field}: it is a required field, so delete the whole row`,
   );
 
 /** Throws IllegalArgumentException if the table has a key of parts, and the row is not one. */
