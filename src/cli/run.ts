@@ -94,7 +94,7 @@ export async function runCli(argv: readonly string[], given: CliIo): Promise<num
       write(json ? `${usageJson(text)}\n` : text);
     },
   });
-  checkFlags(program, context, argv);
+  checkFlags(program, argv);
   try {
     requireUtf8(argv);
     await program.parseAsync(argv, { from: 'user' });

@@ -1,5 +1,6 @@
 /** Turns the `versions` and `ttl` of a declaration into the settings of its column families. */
 import { isDeepStrictEqual } from 'node:util';
+import { shellWord } from '../../io/index.ts';
 import { IllegalArgumentException, NoSuchColumnFamilyException } from '../model/index.ts';
 import { TTL_FOREVER, TYPES_ATTRIBUTE } from '../model/index.ts';
 import { alterTypes, formatDuration, mapsOfFamily } from '../model/index.ts';
@@ -79,9 +80,6 @@ export function refuseOmittedTtl(
     `Cannot declare table ${table.name}: family ${expiring[0]} has a ttl of ${formatDuration(ttlOf(expiring[0]!))}, which the declaration omits. ${keep}. To end it for every program, add ttl: Infinity. To start this program unchanged, as in a rollback, first run: cellar alter ${words}`,
   );
 }
-
-const shellWord = (word: string): string =>
-  /^[\w.:-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 
 /**
  * Removes the `ttl` of a family and its maps, as a declaration with `ttl: Infinity` does. On Apache

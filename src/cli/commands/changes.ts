@@ -47,7 +47,7 @@ export function addChangesCommand(program: Command, context: CliContext): void {
     .description('print the change feed as JSON lines, in TSO order')
     .option('--from <TSO|TIME>', 'start, inclusive; default: the oldest commit in the WAL', bound)
     .option('--to <TSO|TIME>', 'end, exclusive', bound)
-    .option('--table <NAMES>', 'only these tables, separated by commas')
+    .option('--table <TABLE,...>', 'only these tables')
     .option('--follow', 'keep printing new commits until Ctrl-C')
     .addOption(
       new Option(

@@ -21,7 +21,7 @@ import {
   type ScanFlags,
 } from '../options/read_options.ts';
 import { WHERE_HELP, whereOption } from '../options/where.ts';
-import { TableTypes } from '../targets/table_types.ts';
+import { TableTypes, type RowWords } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
 import { resultsOf, type Task } from '../../tools/tasks/index.ts';
 import { addTargetOptions, targetCommand, withStore } from '../targets/target.ts';
@@ -80,11 +80,7 @@ function addPut(program: Command, context: CliContext): void {
   targetCommand(program, 'put <TABLE> <ROW> <COLUMN> <VALUE> [MORE...]', 'writer')
     .description('write cells of one row; MORE are further columns and values')
     .option('--ts <MS>', "timestamp of the cells, by default the server's", parseInteger)
-    .option(
-      '--ttl <TIME>',
-      'time to live of the cells: milliseconds, or with a unit, as 30d',
-      parseTtl,
-    )
+    .option('--ttl <TIME>', 'time to live of the cells, with a unit, as 30d', parseTtl)
     .addOption(durabilityOption())
     .addHelpText('after', BYTES_HELP)
     .action(
@@ -100,7 +96,7 @@ function addPut(program: Command, context: CliContext): void {
         const flags = command.optsWithGlobals<WriteFlags>();
         const pairs = pairsOf([column, value, ...more]);
         await withStore(context, flags, async (store, printer) => {
-          const types = await TableTypes.read(context, store, table);
+          const types = await TableTypes.read(context, store, table, { row });
           const key = types.row(row);
           const cells = pairs.map((pair) => types.cell(key, ...pair));
           await types.check.checkRequired(store.table(table), key, cells);
@@ -137,7 +133,7 @@ function addIncrement(program: Command, context: CliContext): void {
         requireText(word);
         const step = parseInteger(amount ?? '1');
         await withStore(context, flags, async (store, printer) => {
-          const types = await TableTypes.read(context, store, table);
+          const types = await TableTypes.read(context, store, table, { row });
           const key = types.row(row);
           const column = types.column(word);
           const amounts = { [column]: step };
@@ -169,7 +165,7 @@ function addAppend(program: Command, context: CliContext): void {
         const flags = command.optsWithGlobals<WriteFlags>();
         requireText(word);
         await withStore(context, flags, async (store, printer) => {
-          const types = await TableTypes.read(context, store, table);
+          const types = await TableTypes.read(context, store, table, { row });
           const key = types.row(row);
           const column = types.column(word);
           const values = { [column]: fromStringBinary(text) };
@@ -197,7 +193,7 @@ function addGet(program: Command, context: CliContext): void {
     .addHelpText('after', BYTES_HELP)
     .action(async (table: string, row: string, columns: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<ReadFlags & OutputFlags & TargetOptions>();
-      await printRead(context, { ...flags, columns }, { table, read: 'get' }, (types) => ({
+      await printRead(context, { ...flags, columns, row }, { table, read: 'get' }, (types) => ({
         task: 'read',
         table,
         get: types.row(row),
@@ -209,7 +205,7 @@ function addGet(program: Command, context: CliContext): void {
 /** Reads from a folder, or from the server that has it open, and prints results as they come. */
 async function printRead(
   context: CliContext,
-  flags: ScanFlags & OutputFlags & TargetOptions,
+  flags: ScanFlags & OutputFlags & TargetOptions & RowWords,
   { table, read }: { readonly table: string; readonly read: 'get' | 'scan' },
   buildTask: (types: TableTypes) => ReadTask,
 ): Promise<void> {
@@ -219,7 +215,7 @@ async function printRead(
   results.begin();
   const shown = { isRead: true };
   const prepare = async (target: Target): Promise<ReadTask> => {
-    const types = await TableTypes.read(context, target, table, flags.prefix);
+    const types = await TableTypes.read(context, target, table, flags);
     const { typed = false } = flags;
     style.useTypes(typed ? types.require('--typed') : types.saved, flags.format, typed);
     style.expiry = types.expiry;
@@ -295,7 +291,7 @@ function addCount(program: Command, context: CliContext): void {
       const flags = command.optsWithGlobals<IndexFlags>();
       if (flags.index !== undefined) return countIndexed(context, flags, table);
       const task = async (target: Target): Promise<ReadTask> => {
-        const types = await TableTypes.read(context, target, table, flags.prefix);
+        const types = await TableTypes.read(context, target, table, flags);
         return {
           task: 'read',
           table,
@@ -324,7 +320,7 @@ function addDelete(program: Command, context: CliContext): void {
     .action(async (table: string, row: string, columns: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<WriteFlags & { oneVersion?: boolean }>();
       await withStore(context, flags, async (store, printer) => {
-        const types = await TableTypes.read(context, store, table);
+        const types = await TableTypes.read(context, store, table, { row });
         const named = columns.map(types.column);
         const spec = deleteSpecOf(flags, named);
         const key = types.row(row);

@@ -2,7 +2,6 @@
 import type { Command } from 'commander';
 import { serverApi, serverCommand } from '../targets/server_api.ts';
 import type { TargetOptions } from '../targets/target.ts';
-import { UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
 
 export function addResetCommands(program: Command, context: CliContext): void {
@@ -29,10 +28,6 @@ interface Call {
 async function ask(context: CliContext, command: Command, call: Call): Promise<void> {
   const { verb, fixture, done } = call;
   const options = command.optsWithGlobals<TargetOptions>();
-  // Passed over, it would have the command hit another store than the one that was named.
-  if (options.data !== undefined && options.server !== undefined) {
-    throw new UsageError(`${verb} works on a running server: give --server URL, not --data`);
-  }
   await (await serverApi(context, options, verb)).post(`/api/admin/${verb}`, { fixture });
   const printer = context.printer(options);
   printer.either({ fixture: fixture ?? null }, done);

@@ -20,16 +20,20 @@ export function parseCount(text: string, min: number = 0): number {
   return number;
 }
 
-/** Parses a positive duration with a unit, or else in milliseconds. Throws UsageError. */
-export const parseTtl = (text: string): number => parseSpan(text, 'a time to live', '30d');
+/** Returns the milliseconds of a positive duration with a unit. Throws UsageError. */
+export function parseTtl(text: string): number {
+  const ms = parseDuration(text);
+  if (ms !== null && ms > 0) return ms;
+  throw new UsageError(
+    `'${text}' is not a time to live: give a number and its unit (ms, s, m, h, d or w), such as 30d`,
+  );
+}
 
-/** As `parseTtl`, for a time limit. */
-export const parseTimeout = (text: string): number => parseSpan(text, 'a time limit', '20s');
-
-function parseSpan(text: string, what: string, example: string): number {
+/** As `parseTtl`, for a time limit, where a number alone is milliseconds. */
+export function parseTimeout(text: string): number {
   const ms = /^\d{1,15}$/.test(text) ? Number(text) : parseDuration(text);
   if (ms !== null && ms > 0) return ms;
-  throw new UsageError(`'${text}' is not ${what}: give milliseconds, or a time such as ${example}`);
+  throw new UsageError(`'${text}' is not a time limit: give milliseconds, or a time such as 20s`);
 }
 
 /** `ALL` or an integer from 1 up. */
@@ -37,11 +41,12 @@ export function parseVersions(text: string): number {
   return text.toUpperCase() === 'ALL' ? 0x7fffffff : parseCount(text, 1);
 }
 
-/** `MIN,MAX`: [MIN, MAX); either may be left out. */
+/** `MIN,MAX`: [MIN, MAX); one of them may be left out. */
 export function parseTimeRange(text: string): TimeRange {
   const parts = text.split(',');
-  if (parts.length !== 2) throw new UsageError(`'${text}' is not a time range: MIN,MAX`);
   const [min, max] = parts.map((part) => part.trim());
+  if (parts.length !== 2 || (min === '' && max === ''))
+    throw new UsageError(`'${text}' is not a time range: MIN,MAX`);
   return {
     ...(min === '' ? {} : { min: parseInteger(min!) }),
     ...(max === '' ? {} : { max: parseInteger(max!) }),

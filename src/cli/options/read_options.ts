@@ -57,7 +57,7 @@ export function addScanOptions(command: Command): Command {
       new Option(
         '--columns <COLUMN,...>',
         'families (fam), columns (fam:qual) or fields',
-      ).argParser((text: string) => text.split(',')),
+      ).argParser((text: string, earlier: string[] = []) => [...earlier, ...text.split(',')]),
     )
     .option('--start <ROW>', 'first row')
     .option('--start-exclusive', 'exclude the row of --start')

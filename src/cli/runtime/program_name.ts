@@ -1,5 +1,6 @@
 /** Commands that are printed for the user to paste into another terminal. */
 import path from 'node:path';
+import { shellWord } from '../../io/index.ts';
 
 /** Returns how a user calls the program whose script is at this path. */
 export function programName(script: string): string {
@@ -10,10 +11,4 @@ export function programName(script: string): string {
   if (folder.at(-1) === '.bin' && folder.at(-2) === 'node_modules') return 'npx cellardb';
   if (!/^main\.c?js$/.test(name)) return name;
   return `node ${shellWord(path.relative(process.cwd(), script))}`;
-}
-
-/** Returns a word in quotes if a shell would split or expand it. */
-export function shellWord(word: string): string {
-  if (process.platform === 'win32') return /^[\w.:/\\-]+$/.test(word) ? word : `"${word}"`;
-  return /^[\w.:/@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

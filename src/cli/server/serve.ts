@@ -1,7 +1,7 @@
 /** `cellar serve`: opens a store, prints a banner, and listens until it is stopped. */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { Logger } from '../../core/engine/index.ts';
-import { DiskFullException, RealFs, measureSync } from '../../io/index.ts';
+import { DiskFullException, RealFs, measureSync, shellWord } from '../../io/index.ts';
 import type { Env, SyncMeasure } from '../../io/index.ts';
 import { IllegalArgumentException } from '../../base/model/index.ts';
 import type { Connection, Durability } from '../../base/model/index.ts';
@@ -29,7 +29,6 @@ import type { GatewayFlags } from './gateway_options.ts';
 import { findIdleFlags } from './idle_flags.ts';
 import { addListenerTlsOptions, listenerTlsOf } from './listener_tls.ts';
 import type { ListenerTlsFlags } from './listener_tls.ts';
-import { shellWord } from '../runtime/program_name.ts';
 import { addBackupFlags, backupOptionOf } from './backup_flags.ts';
 import type { BackupFlags } from './backup_flags.ts';
 import { describeListeners, describeStore, readyLine } from './banner.ts';

@@ -41,13 +41,17 @@ const MASTER_TIMEOUT_MS = 5000;
 
 export const isInBrackets = (text: string): boolean => /^\[.*\]$/s.test(text);
 
+/** The words of a command line that name rows. */
+export type RowWords = { readonly [Role in KeyRole]?: string | undefined };
+
 export class TableTypes {
   readonly saved: SavedTypes;
   readonly #context: CliContext;
   /** The reason why the types are unknown for now. */
   readonly #failure: Error | null;
   readonly #table: IndexHolder | null;
-  #isPrefixBytes = false;
+  /** The roles whose word has neither brackets nor an escape, and begins a stored row. */
+  readonly #asStored = new Set<KeyRole>();
 
   constructor(context: CliContext, table: TypesHolder | null, failure: Error | null = null) {
     this.saved = readSavedTypes(table);
@@ -58,18 +62,20 @@ export class TableTypes {
 
   /**
    * Returns no types for a table that cannot be described: the command reports its own failure.
-   * A scan's `prefix` stays bytes if a row begins with them, as one of another form than the key may.
+   * One of `words` stays bytes if a row begins with them, as one of another form than the key may.
    */
   static async read(
     context: CliContext,
     source: Target | TargetConnection,
     table: string,
-    prefix: string = '',
+    words: RowWords = {},
   ): Promise<TableTypes> {
     try {
       const types = new TableTypes(context, await describe(source, table));
-      if (types.saved.key?.namesParts(prefix, 'prefix') === true && !prefix.startsWith('[')) {
-        types.#isPrefixBytes = await hasRows(source, table, prefix);
+      for (const role of ['row', 'prefix', 'start', 'stop'] as const) {
+        const word = words[role];
+        if (types.saved.key === null || word === undefined || /^$|^\[|\\x/.test(word)) continue;
+        if (await hasRows(source, table, word)) types.#asStored.add(role);
       }
       return types;
     } catch (error) {
@@ -78,18 +84,23 @@ export class TableTypes {
     }
   }
 
-  /** Returns the bytes of a row, a prefix or a bound. Throws UsageError for a wrong part. */
+  /**
+   * Returns the bytes of a row, a prefix or a bound. Throws UsageError for a wrong part, and for a
+   * word without brackets or `\xNN` that is no key and begins no row.
+   */
   readonly row = (text: string, role: KeyRole = 'row', sides?: BoundSides): Uint8Array => {
     const { key } = this.saved;
     if (this.#failure !== null && isInBrackets(text)) throw this.#failure;
     if (key === null) return fromStringBinary(text);
-    const isBytes = !key.namesParts(text, role) || (role === 'prefix' && this.#isPrefixBytes);
-    if (isBytes && text !== '' && !text.includes('\\x')) {
-      this.#context.warn(
-        `'${text}' is read as bytes; give the parts of the key in brackets: ${key.name}`,
+    const isKey = !text.startsWith('[') && key.show(fromStringBinary(text)) !== null;
+    // Every key begins with a type's byte, which may be a digit: '4' is no row, but begins them all.
+    const isStored = this.#asStored.has(role) && (role !== 'row' || key.namesParts(text, 'prefix'));
+    if (isKey || isStored) return fromStringBinary(text);
+    if (!key.namesParts(text, role) && !text.includes('\\x')) {
+      throw new UsageError(
+        `'${text}' is not a key of this table: give its parts in brackets, ${key.name}. If you mean these bytes, write one of them as \\xNN`,
       );
     }
-    if (isBytes) return fromStringBinary(text);
     try {
       return key.parse(text, role, sides);
     } catch (cause) {

@@ -24,6 +24,7 @@ import { giveFile, keepOwnerForLock, writeNewFileSync } from '../real/owners.ts'
 import { realPath, realPathSync } from '../real/real_path.ts';
 import { renameWithRetries } from '../real/rename.ts';
 import { pause } from '../real/timers.ts';
+import { shellWord } from '../shell_word.ts';
 import { diskKindOf } from './disk_kind.ts';
 import { isHeldFile } from './held_file.ts';
 import { CHECK_VALID_MS, HeldLock } from './held_lock.ts';
@@ -194,7 +195,7 @@ async function isAbandoned(taker: Taker, end: LockFile): Promise<boolean> {
   const verdict = judgeHolder(end.record, taker.record);
   if (verdict === 'gone') return true;
   if (verdict === 'remote' && !taker.displacesRemote) {
-    const remedy = `; if host ${end.record.host} no longer uses it, run "cellar unlock ${folder}"`;
+    const remedy = `; if host ${end.record.host} no longer uses it, run "cellar unlock ${shellWord(folder)}"`;
     throw lockedBy(folder, end.record, remedy);
   }
   if (verdict === 'alive' || (await changesWithin(end, watchMs))) {

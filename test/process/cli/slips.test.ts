@@ -2,12 +2,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Command, Option } from 'commander';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { SELECTING_FLAGS } from '../../../src/cli/options/flag_rules.ts';
+import { SELECTING_FLAGS, takesList } from '../../../src/cli/options/flag_rules.ts';
 import { programOf } from '../../../src/cli/run.ts';
 import { CliContext, type CliIo } from '../../../src/cli/runtime/context.ts';
 import { processHost } from '../../../src/cli/server/serve.ts';
 import { openEmbedded } from '../../../src/embedded/index.ts';
-import { codecs, declareTable } from '../../../src/index.ts';
+import { codecs, declareTable, orderedKey } from '../../../src/index.ts';
 import type { Connection } from '../../../src/base/model/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { startServer } from '../../../src/server/index.ts';
@@ -69,13 +69,8 @@ const CHANGING: Readonly<Record<string, string>> = {
 };
 const NEEDS_SERVER = list('fixture, reset, config set');
 
-/** The commands that succeed without a warning when this word is empty, because it widens no change. */
-const MAY_BE_EMPTY =
-  list(`put new, append more, shell, export --prefix, export --start, export --stop,
-  txn rollback --namespace`);
-
-/** The flags with a value that add up when they are repeated, beside those that take several. */
-const ADDING = list('--types');
+/** The commands that succeed when this word is empty, because it widens no change. */
+const MAY_BE_EMPTY = list('put new, append more, shell, txn rollback --namespace');
 
 /** The flags with a value that say how a command works, and not on what. The last one wins. */
 const TUNING =
@@ -107,14 +102,17 @@ const valued = (name: string): Option[] =>
   COMMANDS.get(name)!.options.filter((one) => one.required);
 const selecting = (name: string): string[] =>
   valued(name)
-    .map(({ long }) => long!)
-    .filter((flag) => SELECTING_FLAGS.has(flag));
+    .filter((option) => SELECTING_FLAGS.has(option.long!) || takesList(option))
+    .map(({ long }) => long!);
 
 test('every command is classed, and every flag of one that changes data has a rule', () => {
   const classed = [...HARMLESS, ...Object.keys(SERVERS), ...Object.keys(CHANGING)];
   expect([...COMMANDS.keys()].sort()).toEqual(classed.sort());
-  const hasRule = ({ long, required, variadic }: Option): boolean =>
-    !required || variadic || [...SELECTING_FLAGS, ...ADDING, ...TUNING].includes(long!);
+  const hasRule = (option: Option): boolean =>
+    !option.required ||
+    option.variadic ||
+    takesList(option) ||
+    [...SELECTING_FLAGS, ...TUNING].includes(option.long!);
   const withoutRule = Object.keys(CHANGING).flatMap((name) =>
     COMMANDS.get(name)!
       .options.filter((one) => !hasRule(one))
@@ -252,14 +250,11 @@ describe.for(['a folder', 'a connection'])('on %s', (target) => {
       const { status } = await first.run([...command, ...usual, flag, '--dry-run']);
       expect(status, `${flag} --dry-run`).toBe(2);
     }
-    // The check comes before the work, which the empty URL then prevents.
-    for (const flag of selecting(name).filter((one) => one !== '--server')) {
-      const twice = [flag, '1', flag, '2', '--server', ''];
-      const { stderr } = await first.run([...command, ...usual, ...twice]);
-      const isWarned = stderr.includes(`warning: ${flag} is given`);
-      expect
-        .soft(isWarned, `${flag} twice: ${stderr}`)
-        .toBe(`${name} ${flag}` !== 'backup create --tables');
+    for (const { long } of valued(name).filter((one) => SELECTING_FLAGS.has(one.long!))) {
+      const unit = long === '--ttl' ? 'd' : '';
+      const twice = [long!, `1${unit}`, long!, `2${unit}`];
+      const { status, stderr } = await first.run([...command, ...usual, ...twice]);
+      expect.soft([status, stderr]).toEqual([2, expect.stringContaining(`${long} is given`)]);
     }
     expect(await first.content()).toEqual(before);
 
@@ -281,10 +276,7 @@ describe.for(['a folder', 'a connection'])('on %s', (target) => {
         const ran = await world.run([...command, ...slip]);
         const isUnchanged = isDeepStrictEqual(await world.content(), old);
         const isRefused = ran.status !== 0 && isUnchanged && !ran.stderr.includes('TypeError');
-        const isWarned = /^warning: .*\(CELLAR_EMPTY_\w+\)$/m.test(ran.stderr);
-        expect
-          .soft(isRefused || isWarned, `${what} is empty: ${ran.stdout}${ran.stderr}`)
-          .toBe(true);
+        expect.soft(isRefused, `${what} is empty: ${ran.stdout}${ran.stderr}`).toBe(true);
         if (isUnchanged) continue;
         await world[Symbol.asyncDispose]();
         world = await worldFor(name, isServed);
@@ -318,18 +310,70 @@ test.for(Object.entries(SERVERS))('%s refuses an empty --config', async ([name, 
   expect(ran.stderr + write.mock.calls.join()).toContain('--config is empty');
 });
 
-test('the tables of a backup add up, and otherwise the last flag wins', async () => {
+test('lists add up', async () => {
   const run = await withTables();
-  const created = await run('backup create /backups --tables a --tables b,a --json');
-  expect([JSON.parse(created.stdout).tables, created.stderr]).toEqual([['a', 'b'], '']);
-  const restored = await run('restore /backups /new --tables a --tables b --json');
-  expect(JSON.parse(restored.stdout).tables).toEqual(['b']);
-  expect(restored.stderr).toMatch(
-    /^warning: --tables is given 2 times.*\(CELLAR_REPEATED_FLAG\)$/m,
-  );
-  expect((await run('count a --data other --data store')).stderr).toContain('--data is given');
+  const twice = '--tables a --tables b,a --json';
+  for (const command of ['backup create /backups', 'restore /backups /new', 'fork /fork']) {
+    const { stdout, stderr } = await run(`${command} ${twice}`);
+    expect([JSON.parse(stdout).tables, stderr], command).toEqual([['a', 'b'], '']);
+  }
+  const columns = '--columns f:q --columns g:q,f:q';
+  expect((await run(`scan a ${columns} --format csv`)).stdout).toMatch(/^row,f:q,g:q\n/);
+  expect((await run(`export a b /out ${columns}`)).status).toBe(0);
+  expect((await run(`import /out --create --data copy ${twice}`)).status).toBe(0);
+  expect((await run('scan b --format value --data copy')).stdout).toBe('old\n'.repeat(4));
+  const changes = (await run('changes --table a --table b')).stdout;
+  expect(changes).toBe((await run('changes --table a,b')).stdout);
+});
+
+test.for([
+  ['count a --data other --data store', '--data is given 2 times'],
+  ['count a --data store --server hbase+rpc://127.0.0.1:1', 'give only one of them'],
+  ["count a --prefix ''", '--prefix is empty'],
+  ["scan a --stop=''", '--stop is empty'],
+  ['scan a --time-range ,', 'not a time range'],
+  ["backup list ''", 'BACKUPS is empty'],
+  ["load a ''", 'FILE is empty'],
+  ["advertise ''", 'HOST:PORT is empty'],
+  ['put a r f:q v --ttl 3600', 'its unit'],
+])('%s is refused', async ([command, message]) => {
+  const run = await withTables();
+  const stderr = expect.stringContaining(message!);
+  expect(await run(command!)).toEqual({ status: 2, stdout: '', stderr });
+});
+
+test('a flag may repeat its value, and the last of one that tunes wins', async () => {
+  const run = await withTables();
   for (const flags of ['--prefix r1 --prefix r1', '--prefix r1 --timeout 8000 --timeout 9000'])
     expect(await run(`count a ${flags}`)).toEqual({ status: 0, stdout: '1 row(s)\n', stderr: '' });
+});
+
+test('a word that is no key of a typed table is refused, unless it begins a stored row', async () => {
+  const cli = new CliHarness(openEmbedded);
+  {
+    await using db = await openEmbedded('store', { env: cli.env });
+    const key = orderedKey('text', 'int');
+    const table = await declareTable(db, { name: 't', key, fields: { n: codecs.int } });
+    await table.put(['acme', 1], { n: 1 });
+    await db.table('t').put('notes', { 'd:raw': 'v' });
+  }
+  const run = (command: string): Promise<Ran> => cli.run(words(command));
+  const stderr = expect.stringContaining('in brackets, [text, int]');
+  for (const command of ['delete t acme', 'delete t 4', 'get t acme', 'count t --start acme'])
+    expect(await run(command), command).toEqual({ status: 2, stdout: '', stderr });
+  for (const flags of ['--prefix acme', '--prefix 4acme', '--start notes', '--start \\x61'])
+    expect(await run(`count t ${flags}`)).toEqual({ status: 0, stdout: '1 row(s)\n', stderr: '' });
+  expect(await run('delete t notes')).toMatchObject({ status: 0, stderr: '' });
+  expect((await run('count t')).stdout).toBe('1 row(s)\n');
+});
+
+test('a suggested command quotes its path', async () => {
+  const cli = new CliHarness(openEmbedded);
+  await cli.run(words("create t f --data '/my store'"));
+  for (const name of await cli.env.fs.list('/my store/manifest'))
+    await cli.writeFile(`/my store/manifest/${name}`, 'damaged');
+  const { stderr } = await cli.run(words("list --data '/my store'"));
+  expect(stderr).toContain("--dry-run --data '/my store'");
 });
 
 test('a flag does not swallow another', async () => {

@@ -17,8 +17,8 @@ type Range = Record<string, Uint8Array>;
 const TYPES_TIMEOUT_MS = 3000;
 
 /**
- * Returns the bounds as `scan` reads them, or as bytes if the cluster cannot be asked. Throws
- * UsageError for a wrong part, and for parts that the tables read differently.
+ * Returns the bounds as `scan` reads them. Those without brackets are bytes if the cluster cannot be
+ * asked. Throws UsageError for a wrong part, and for bounds that the tables read differently.
  */
 export async function rangeOf(
   context: CliContext,
@@ -27,10 +27,6 @@ export async function rangeOf(
   flags: RangeFlags,
 ): Promise<Range> {
   const given = RANGE.filter((role) => flags[role] !== undefined);
-  for (const option of given.filter((role) => flags[role] === '')) {
-    const text = `--${option} is empty, so it does not limit the rows that are pulled`;
-    context.mistakes.report('CELLAR_EMPTY_SELECTOR', text, { option });
-  }
   const convert = async (
     read: (text: string, role: KeyRole) => Promise<Uint8Array | null> | null,
   ): Promise<Range> => {
@@ -41,25 +37,24 @@ export async function rangeOf(
   };
   const bytes = await convert(() => null);
   const hasParts = given.some((role) => isInBrackets(flags[role]!));
-  if (!hasParts && (flags.prefix ?? '') === '') return bytes;
+  if (!hasParts && flags.prefix === undefined) return bytes;
   const ranges: Range[] = [];
   try {
     await using cluster = await connect(url, { timeoutMs: TYPES_TIMEOUT_MS, ...connection });
     const readIn = async (table: string, text: string, role: KeyRole): Promise<Uint8Array | null> =>
       role === 'prefix' && !text.startsWith('[')
-        ? (await TableTypes.read(context, cluster, table, text)).row(text, role)
+        ? (await TableTypes.read(context, cluster, table, { prefix: text })).row(text, role)
         : TableTypes.readParts(context, cluster, table, text, role);
     for (const table of tables ?? (await cluster.admin.listTables()))
       ranges.push(await convert((text, role) => readIn(table, text, role)));
   } catch (error) {
     if (!(error instanceof StoreException)) throw error;
-    if (hasParts) context.warn(`the bounds are read as bytes, because ${error.message}`);
-    return bytes;
+    if (!hasParts) return bytes;
+    error.message += `; a bound in brackets needs the cluster's types, so without them write its bytes as \\xNN`;
+    throw error;
   }
   if (ranges.every((one) => isDeepStrictEqual(one, ranges[0]))) return ranges[0] ?? bytes;
-  const text = 'the tables have different keys, so one range cannot fit them all';
-  const remedy = 'pull each kind with --tables';
-  if (hasParts) throw new UsageError(`${text}: ${remedy}`);
-  context.warn(`${text}, and --prefix is read as bytes: ${remedy}`);
-  return bytes;
+  throw new UsageError(
+    'the tables have different keys, so one range cannot fit them all: pull each kind with --tables',
+  );
 }

@@ -10,7 +10,7 @@
  *     log.archive.skipped    TSO in decimal digits: the last SKIP_WAL commit that a chain may lack
  *     log.archive.limit.KEY  bytes that are kept for the folder of backups with this key; 0: the default
  */
-import { Mutex } from '../../../io/index.ts';
+import { Mutex, shellWord } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { put, remove, settingsUnder, sumFileBytes } from '../../../storage/manifest/index.ts';
 import type {
@@ -328,7 +328,7 @@ export class LogArchive {
       if (hasLimit || end.state !== 'complete') continue;
       if (await this.#fitsAbove(end.toTso, WARNING_BYTES)) continue;
       warnings.push(
-        `more than 1 GiB of WAL is kept for the chain of backup ${end.id} in ${backupFolder(end)}: take an incremental backup there or, if none will follow, run 'cellar wal archive --release ${end.id} --data ${this.#layout.dir}'`,
+        `more than 1 GiB of WAL is kept for the chain of backup ${end.id} in ${backupFolder(end)}: take an incremental backup there or, if none will follow, run 'cellar wal archive --release ${end.id} --data ${shellWord(this.#layout.dir)}'`,
       );
     }
     for (const warning of warnings.filter((one) => !this.warnings.includes(one))) {

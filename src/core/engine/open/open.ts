@@ -23,6 +23,7 @@ import {
   keepStoreOwner,
   quickly,
   realEnv,
+  shellWord,
 } from '../../../io/index.ts';
 import type { Env, FolderLock, RoleNote } from '../../../io/index.ts';
 import {
@@ -140,7 +141,7 @@ async function lockAndOpen(
 }
 
 const repairAdvice = (dir: string): string =>
-  `. Restore the file from a copy or the store from its backups, or run 'cellar check --repair --dry-run --data ${dir}' to see what a repair would salvage`;
+  `. Restore the file from a copy or the store from its backups, or run 'cellar check --repair --dry-run --data ${shellWord(dir)}' to see what a repair would salvage`;
 
 async function openFolder(
   locked: Omit<Opened, 'manifest' | 'startMs'>,

@@ -6,6 +6,7 @@
  *     backup.claim.KEY       `Claim` in JSON
  *     backup.overtaken.KEY   the path of the data folder when it found that it had lost the line
  */
+import { shellWord } from '../../../io/index.ts';
 import { locationKey, backupDetail } from '../../../core/engine/index.ts';
 import type { StoreParts } from '../../../core/engine/index.ts';
 import { resolvePlace } from '../../../storage/manifest/index.ts';
@@ -50,7 +51,7 @@ export const describeReplaced = (dest: string): string =>
   `another store has taken over the backups in ${dest}: stop this one, and either move its data folder aside and start again with restoreIfMissing, which abandons the commits that only this folder has, or ${adviseToPromote(dest)}`;
 
 export const adviseToPromote = (dest: string): string =>
-  `make it the line with 'cellar backup create ${dest} --data DIR --promote', which abandons the commits that only the present line has`;
+  `make it the line with 'cellar backup create ${shellWord(dest)} --data DIR --promote', which abandons the commits that only the present line has`;
 
 export const readClaim = (manifest: ManifestReader, key: string | null): Claim | null =>
   JSON.parse(manifest.get('setting', `${PREFIX}${key}`)?.value ?? 'null') as Claim | null;

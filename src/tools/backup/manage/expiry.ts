@@ -1,4 +1,5 @@
 /** The retention of a schedule, so that `keep` holds both ways. It does no I/O. */
+import { shellWord } from '../../../io/index.ts';
 import { physicalMsOf } from '../../../storage/tso/index.ts';
 import { firstTso } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
@@ -73,7 +74,7 @@ export function describeSpared(dest: string, spared: readonly SparedChain[]): st
     .map((one) => `${one.chain[0]!.id} (${why(one)})`);
   const more = spared.length > NAMED_MAX ? ` and ${spared.length - NAMED_MAX} more` : '';
   return [
-    `the schedule spares chains in ${dest} that are older than keep: ${named.join(', ')}${more}; to delete one, run 'cellar backup delete ${dest} ID --cascade'`,
+    `the schedule spares chains in ${dest} that are older than keep: ${named.join(', ')}${more}; to delete one, run 'cellar backup delete ${shellWord(dest)} ID --cascade'`,
   ];
 }
 

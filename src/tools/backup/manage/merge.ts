@@ -1,6 +1,6 @@
 /** Merges consecutive backups. The sources are removed only after the result has been verified. */
 import type { Env } from '../../../io/index.ts';
-import { StoreException, invariant } from '../../../io/index.ts';
+import { StoreException, invariant, shellWord } from '../../../io/index.ts';
 import { Work } from '../../work/index.ts';
 import type { WorkOptions } from '../../work/index.ts';
 import { findBackup, isBackupOf, listBackups, takenEnds } from '../chain/chains.ts';
@@ -115,7 +115,7 @@ async function requireIntact(
   const [fault] = (await verifyFiles(work, place, backup, isQuick)).faults;
   if (fault !== undefined) {
     throw new BackupException(
-      `cannot merge: ${dest}${fault.path.slice(place.length)} is damaged: ${fault.what}; nothing was deleted, and "cellar backup verify ${dest}" names the damaged backups`,
+      `cannot merge: ${dest}${fault.path.slice(place.length)} is damaged: ${fault.what}; nothing was deleted, and "cellar backup verify ${shellWord(dest)}" names the damaged backups`,
     );
   }
 }

@@ -3,7 +3,13 @@
  * other processes that start at the same time.
  */
 import { type Logger, warnOwner } from '../../../core/engine/index.ts';
-import { IoException, keepStoreOwner, listIfFolder, parentOf } from '../../../io/index.ts';
+import {
+  IoException,
+  keepStoreOwner,
+  listIfFolder,
+  parentOf,
+  shellWord,
+} from '../../../io/index.ts';
 import type { Env, LockNote } from '../../../io/index.ts';
 import {
   BACKUP_ID,
@@ -108,7 +114,7 @@ async function restore(
   } catch (error) {
     // The error may name flags, which an open does not have.
     if (error instanceof BackupException) {
-      error.message += ` (restore by hand: cellar restore ${dest} ${dir})`;
+      error.message += ` (restore by hand: cellar restore ${shellWord(dest)} ${shellWord(dir)})`;
     }
     throw error;
   } finally {

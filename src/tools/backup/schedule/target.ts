@@ -5,6 +5,7 @@
  *     setting                value, in JSON
  *     backup.target.<path>   `Remembered`
  */
+import { shellWord } from '../../../io/index.ts';
 import { backupDetail, backupFolder, locationKey, warnOwner } from '../../../core/engine/index.ts';
 import type { StoreParts, RegionServer } from '../../../core/engine/index.ts';
 import type { Env } from '../../../io/index.ts';
@@ -87,7 +88,7 @@ export async function warnAtFirstWrite(engine: RegionServer): Promise<void> {
       warnings.push(`no start restores this change, because ${describeReplaced(to)}`);
     } else if ((await findClaim(engine, key, here)) !== null) {
       warnings.push(
-        `a backup must follow this change, or a start from ${to} will lack it: run 'cellar backup create ${to} --incremental --data ${layout.dir}'`,
+        `a backup must follow this change, or a start from ${to} will lack it: run 'cellar backup create ${shellWord(to)} --incremental --data ${shellWord(layout.dir)}'`,
       );
     }
   }
@@ -179,7 +180,7 @@ export class Target {
     const [id] = damaged;
     if (id === undefined) return warnings;
     const subject = damaged.length === 1 ? `${id} is` : `${id} and ${damaged.length - 1} more are`;
-    const remedy = `run 'cellar backup verify ${this.path}'`;
+    const remedy = `run 'cellar backup verify ${shellWord(this.path)}'`;
     return [...warnings, `backup ${subject} damaged: ${backups[id]}; ${remedy}`];
   }
 

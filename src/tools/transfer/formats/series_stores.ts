@@ -1,5 +1,6 @@
 /** Tells apart the stores that have exported into one series. */
 import { dirname } from 'node:path';
+import { shellWord } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { groupBy } from '../../backup/common/group_by.ts';
 import { nullIfUnreadable, readExportManifest } from './export_manifest.ts';
@@ -30,7 +31,7 @@ export async function readChainEnds(env: Env, { entries }: Series): Promise<Chai
 
 /** Returns a shell pattern for the exports of this one's chain. */
 export const chainPattern = ({ dir, chain }: SeriesEntry): string =>
-  `${dirname(dir)}/${chainName(chain)}-*`;
+  `${shellWord(dirname(dir))}/${chainName(chain)}-*`;
 
 /**
  * Returns the stores of a series other than that of its newest chain or, if `dir` is one of its
