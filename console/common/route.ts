@@ -20,7 +20,8 @@ export function navigate(link: string, replace: boolean = false): void {
   else location.assign(link);
 }
 
-function currentRoute(): Route {
+/** Returns the route of the URL. That of `useRoute` follows it a moment later. */
+export function currentRoute(): Route {
   const [page = '', ...search] = location.hash.slice(2).split('?');
   return { page, parameters: Object.fromEntries(new URLSearchParams(search.join('?'))) };
 }

@@ -1,6 +1,7 @@
 /** The building blocks that all pages share. */
 import type { ComponentChildren, JSX } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { isSending } from './api.ts';
 import { count } from './format.ts';
 
 type Children = ComponentChildren;
@@ -105,6 +106,8 @@ export function Field(props: {
   /** The id of a datalist. */
   list?: string;
   onInput?: (value: string) => void;
+  /** Called when the user leaves a changed field. */
+  onChange?: (value: string) => void;
 }): JSX.Element {
   const label = useRef<HTMLLabelElement>(null);
   const { value = '', lines } = props;
@@ -120,6 +123,7 @@ export function Field(props: {
     autocapitalize: 'off',
     spellcheck: false,
     onInput: (event: Event) => props.onInput?.((event.currentTarget as HTMLInputElement).value),
+    onChange: (event: Event) => props.onChange?.((event.currentTarget as HTMLInputElement).value),
   } as const;
   return (
     <label ref={label} class={`field ${props.class ?? ''}`}>
@@ -184,34 +188,55 @@ export function submitted(event: Event): FormValues {
   return valuesOf(event.currentTarget as HTMLFormElement);
 }
 
-/** A modal form. It closes when `onSubmit` resolves, and shows the error if that rejects. */
+/**
+ * A modal form. It closes when `onSubmit` resolves, and shows the error if that rejects. The signal
+ * aborts when the user cancels or leaves.
+ */
 export function Dialog(props: {
   title: string;
   action: string;
   isWide?: boolean;
-  onSubmit: (values: FormValues) => Promise<void>;
+  onSubmit: (values: FormValues, signal: AbortSignal) => Promise<void>;
   onClose: () => void;
   children: Children;
 }): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [error, setError] = useState<Error | null>(null);
-  const isBusy = useRef(false);
-  useLayoutEffect(() => dialog.current!.showModal(), []);
+  const [isBusy, setBusy] = useState(false);
+  const running = useRef<AbortController | null>(null);
+  useLayoutEffect(() => {
+    dialog.current!.showModal();
+    return () => running.current?.abort();
+  }, []);
   const close = (): void => dialog.current?.close();
+  const cancel = (event: Event): void => {
+    event.preventDefault();
+    // The dialog stays to say that the cancellation came too late.
+    const isTooLate = running.current !== null && isSending(running.current.signal);
+    running.current?.abort();
+    if (!isTooLate) close();
+  };
   const submit = (event: Event): void => {
     const values = submitted(event);
-    if (isBusy.current) return;
-    isBusy.current = true;
+    if (running.current !== null) return;
+    running.current = new AbortController();
+    setBusy(true);
+    setError(null);
     void props
-      .onSubmit(values)
+      .onSubmit(values, running.current.signal)
       .then(close, setError)
-      .finally(() => (isBusy.current = false));
+      .finally(() => {
+        running.current = null;
+        setBusy(false);
+      });
   };
   return (
     <dialog
       ref={dialog}
       class={props.isWide === true ? 'roomy' : undefined}
       aria-label={props.title}
+      aria-busy={isBusy}
+      onCancel={cancel}
       onClose={props.onClose}
     >
       <form onSubmit={submit}>
@@ -219,10 +244,13 @@ export function Dialog(props: {
         {props.children}
         <Problem error={error} />
         <div class="actions">
-          <button type="button" onClick={close}>
+          {isBusy && <span class="muted late">Waiting for the server…</span>}
+          <button type="button" onClick={cancel}>
             Cancel
           </button>
-          <button class="primary">{props.action}</button>
+          <button class="primary" aria-disabled={isBusy}>
+            {props.action}
+          </button>
         </div>
       </form>
     </dialog>

@@ -40,11 +40,17 @@ export function AsOfSlider({ view }: { view: View }): JSX.Element {
     : Math.min(STEPS - 1, Math.round((STEPS * (shownMs - fromMs)) / (toMs - fromMs)));
   const slide = (to: number): void =>
     setDragged(to === STEPS ? '' : new Date(fromMs + ((toMs - fromMs) * to) / STEPS).toISOString());
-  const submit = (event: Event): void =>
-    view.change({ as_of: submitted(event)['as_of']!.trim().replace(/^now$/, '') });
+  const apply = (text: string): void => view.change({ as_of: text.trim().replace(/^now$/, '') });
+  const submit = (event: Event): void => apply(submitted(event)['as_of']!);
   return (
     <form class={`as-of ${asOf === '' ? '' : 'past'}`} onSubmit={submit} aria-label="Time travel">
-      <Field label="As of" name="as_of" value={shown} hint="now, -5m, a UTC time or a TSO" />
+      <Field
+        label="As of"
+        name="as_of"
+        value={shown}
+        hint="now, -5m, a UTC time or a TSO"
+        onChange={apply}
+      />
       <span class="muted">{data !== null && `from ${time(fromMs).slice(0, 19)} UTC`}</span>
       <input
         type="range"

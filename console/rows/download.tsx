@@ -1,6 +1,6 @@
 /** Saves a cell, or the whole result of a scan, as a file. */
 import type { JSX } from 'preact';
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { unescapedBytes } from '../../src/base/cell/string_binary.ts';
 import { hasCodecs } from '../../src/base/model/column_types/attribute.ts';
 import { TypedText } from '../../src/base/model/column_types/typed_text.ts';
@@ -9,6 +9,7 @@ import { call, tablePath } from '../common/api.ts';
 import type { Query } from '../common/api.ts';
 import { plural, size } from '../common/format.ts';
 import { Choice, Dialog } from '../common/widgets.tsx';
+import type { FormValues } from '../common/widgets.tsx';
 import {
   csvLines,
   fileRow,
@@ -60,14 +61,14 @@ export function DownloadDialog({
 }): JSX.Element {
   const [kind, setKind] = useState<keyof typeof FILES>('CSV');
   const isTyped = hasCodecs(view.saved);
-  const [form, setForm] = useState<'Records' | 'Cells'>('Cells');
+  const [form, setForm] = useState<'Records' | 'Cells'>(
+    isTyped && (view.saved.isDeclared || view.key !== null) ? 'Records' : 'Cells',
+  );
   const [progress, setProgress] = useState('');
-  const stop = useMemo(() => new AbortController(), []);
-  useEffect(() => () => stop.abort(), []);
-  const download = async (): Promise<void> => {
+  const download = async (_: FormValues, signal: AbortSignal): Promise<void> => {
     const rows: RowJson[] = [];
     let bytes = 0;
-    for await (const page of pagesOf(view, stop.signal)) {
+    for await (const page of pagesOf(view, signal)) {
       for (const row of page.rows) {
         rows.push(row);
         bytes += row.row.length;
@@ -81,7 +82,7 @@ export function DownloadDialog({
       }
       setProgress(`${plural(rows.length, 'row')} read`);
     }
-    if (stop.signal.aborted) return;
+    if (signal.aborted) return;
     const { extension, ofCells, ofRecords } = FILES[kind];
     const text = new TypedText(view.saved);
     const isWhole = !view.parameters['columns'] && !view.parameters['filter'];

@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { canonicalName, typeOfColumn } from '../../src/base/model/column_types/attribute.ts';
 import type { ColumnTypes } from '../../src/base/model/column_types/attribute.ts';
-import { call, tablePath } from '../common/api.ts';
+import { sendChange, tablePath } from '../common/api.ts';
 import { visibleKey } from '../common/keys.ts';
 import type { Parameters } from '../common/route.ts';
 import { Problem, Select } from '../common/widgets.tsx';
@@ -68,7 +68,7 @@ export function ChosenFormats(props: {
   };
   const save = async (): Promise<void> => {
     const types = chosen.map(([column, type]) => [column, type === 'auto' ? null : type] as const);
-    await call(tablePath(view.table, '/types'), { types: Object.fromEntries(types) });
+    await sendChange(tablePath(view.table, '/types'), { types: Object.fromEntries(types) });
     onSaved!();
     reset();
   };

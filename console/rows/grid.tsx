@@ -222,3 +222,13 @@ function moveFocus(event: KeyboardEvent): void {
   event.preventDefault();
   buttons[to]?.focus();
 }
+
+/** Returns the element that takes the focus when the open row is gone: its neighbour, if it has one. */
+export function findNeighbour(): HTMLElement {
+  const open = document.querySelector('.grid .selected');
+  const row =
+    open === null
+      ? document.querySelector('.grid tbody tr')
+      : (open.nextElementSibling ?? open.previousElementSibling);
+  return row?.querySelector('button') ?? document.querySelector<HTMLElement>('.results')!;
+}

@@ -1,13 +1,13 @@
 /** The rows of a table, a page at a time. Pages go by key, so a table's size does not matter. */
 import type { JSX } from 'preact';
-import { useMemo, useRef, useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { readSavedTypes } from '../../src/base/model/column_types/attribute.ts';
 import { readIndexes } from '../../src/base/model/indexes/definition.ts';
 import type { RowsJson, TableJson } from '../../src/server/http/api/shapes.ts';
 import { tablePath, useApi } from '../common/api.ts';
 import type { Loaded, Query } from '../common/api.ts';
 import { duration, plural } from '../common/format.ts';
-import { linkTo, navigate } from '../common/route.ts';
+import { currentRoute, linkTo, navigate } from '../common/route.ts';
 import type { Parameters } from '../common/route.ts';
 import { Choice, Empty, Problem } from '../common/widgets.tsx';
 import { AsOfSlider } from './as_of.tsx';
@@ -26,7 +26,7 @@ const PAGE_SIZES = ['25', '50', '100', '500'];
 const GRID_CUT = { max_cells: 100, max_value_bytes: 200 };
 /** No index can have this name. */
 const BY_KEY = 'row key';
-const NO_RANGE = { prefix: '', start: '', stop: '', after: '', columns: '' };
+const NO_RANGE = { prefix: '', start: '', stop: '', after: '', back: '', columns: '' };
 
 interface Props {
   readonly table: string;
@@ -58,7 +58,9 @@ export function Rows(props: Props): JSX.Element {
     key,
     formatOf: (column) => formatOf(parameters, types, column),
     version,
-    change: (next, replace) => navigate(linkTo('rows', { table, ...parameters, ...next }), replace),
+    // A click on Scan makes two changes before the next render, if it ends an edit of As of.
+    change: (next, replace) =>
+      navigate(linkTo('rows', { table, ...currentRoute().parameters, ...next }), replace),
     edit: isAdmin && parameters['as_of'] === undefined ? setEdit : null,
   };
   const rows = scan !== null && page.error === null ? page.data?.rows : undefined;
@@ -73,7 +75,12 @@ export function Rows(props: Props): JSX.Element {
         <Explain view={view} scan={scan} />
       )}
       <div class="with-panel">
-        <section class="card results" aria-label="Results" aria-busy={!hasTypes || page.isLoading}>
+        <section
+          class="card results"
+          aria-label="Results"
+          tabIndex={-1}
+          aria-busy={!hasTypes || page.isLoading}
+        >
           {error === null && <Pager view={view} page={page} />}
           <ChosenFormats view={view} onSaved={isAdmin ? refresh : null} />
           <Problem error={error ?? page.error} />
@@ -145,17 +152,19 @@ function Toolbar({ view, names, isAdmin }: Props & { view: View }): JSX.Element 
 }
 
 function Pager({ view, page }: { view: View; page: Loaded<RowsJson> }): JSX.Element {
-  const { after = '', limit = '50' } = view.parameters;
-  // A page knows only its successor, so the way back is remembered.
-  const previous = useRef(new Map<string, string>()).current;
+  const { after = '', back, limit = '50' } = view.parameters;
+  // A page knows only its successor, so the URL has the starts of the earlier ones, a line each.
+  const starts = after === '' ? [] : [...(back?.split('\n') ?? []), after];
   const data = page.isLoading || page.error !== null ? null : page.data;
   const next = data?.next_after;
-  if (next !== undefined) previous.set(next, after);
   // A button that is `disabled` would lose the keyboard's focus with every page.
-  const button = (title: string, target: string | undefined): JSX.Element => (
+  const button = (title: string, target: readonly string[] | undefined): JSX.Element => (
     <button
       aria-disabled={target === undefined}
-      onClick={() => target !== undefined && view.change({ after: target })}
+      onClick={() =>
+        target !== undefined &&
+        view.change({ after: target.at(-1) ?? '', back: target.slice(0, -1).join('\n') })
+      }
     >
       {title}
     </button>
@@ -178,9 +187,9 @@ function Pager({ view, page }: { view: View; page: Loaded<RowsJson> }): JSX.Elem
         options={PAGE_SIZES}
         onChange={(size) => view.change({ limit: size })}
       />
-      {button('First', after === '' ? undefined : '')}
-      {button('Previous', previous.get(after))}
-      {button('Next', next)}
+      {button('First', after === '' ? undefined : [])}
+      {button('Previous', after === '' ? undefined : starts.slice(0, -1))}
+      {button('Next', next === undefined ? undefined : [...starts, next])}
     </div>
   );
 }

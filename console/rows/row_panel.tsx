@@ -10,7 +10,7 @@ import { Empty, List, Problem } from '../common/widgets.tsx';
 import { downloadCell } from './download.tsx';
 import { EDIT_BYTES_MAX } from './edit.tsx';
 import { FormatChoice } from './formats.tsx';
-import { Value } from './grid.tsx';
+import { Value, findNeighbour } from './grid.tsx';
 import { columnOf, columnParameter, numberOf } from './values.ts';
 import { readCell } from './view.ts';
 import type { View } from './view.ts';
@@ -32,7 +32,7 @@ export function RowPanel({ view, row }: { view: View; row: string }): JSX.Elemen
   const opener = useRef(document.activeElement as HTMLElement | null);
   useEffect(() => panel.current!.focus(), []);
   const close = (): void => {
-    opener.current?.focus();
+    (opener.current?.isConnected === true ? opener.current : findNeighbour()).focus();
     view.change({ row: '', column: '' });
   };
   const choose = (cell: CellJson): JSX.Element => (

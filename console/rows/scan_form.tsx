@@ -26,7 +26,7 @@ export function ScanForm({ view, rows, onScan }: Props): JSX.Element {
   const [draft, setDraft] = useState(EMPTY_DRAFT);
   const [isBuilding, setBuilding] = useState(false);
   const scan = (values: FormValues): void => {
-    view.change({ reversed: '', ...values, after: '', row: '', column: '' });
+    view.change({ reversed: '', ...values, after: '', back: '', row: '', column: '' });
     onScan();
   };
   const use = (built: string): void => {

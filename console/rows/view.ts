@@ -46,9 +46,15 @@ export function parseRow(text: string, key: KeyText | null, role: KeyRole): stri
   return key?.namesParts(text, role) === true ? toStringBinary(key.parse(text, role)) : text;
 }
 
-/** Returns the scan of the page that the URL describes. Throws as `parseRow` does. */
+/** Returns the scan of the page that the URL describes. Throws for a wrong key or filter. */
 export function scanOf({ parameters, key }: Pick<View, 'parameters' | 'key'>): Query {
   const { after, filter, as_of, reversed, limit = '50', index } = parameters;
+  if (filter?.trim() && !/Filter\s*\(/i.test(filter)) {
+    throw new Error(
+      "Write a filter in HBase's language, such as ValueFilter(=, 'substring:Alaska'). " +
+        'To compare a column with a value, use Build a filter.',
+    );
+  }
   if (index !== undefined) {
     const { prefix, start, stop } = parameters;
     return { index, prefix, start, stop, after, filter, as_of, reversed, limit };
@@ -67,8 +73,9 @@ export async function readCell(
   row: string,
   column: string,
   valueBytesMax?: number,
+  signal?: AbortSignal,
 ): Promise<CellJson | undefined> {
   const { as_of } = view.parameters;
   const query = { row, column: columnParameter(column), as_of, max_value_bytes: valueBytesMax };
-  return (await call<RowJson>(tablePath(view.table, '/row', query))).cells[0];
+  return (await call<RowJson>(tablePath(view.table, '/row', query), undefined, signal)).cells[0];
 }

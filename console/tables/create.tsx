@@ -1,10 +1,13 @@
 /** The dialog with which an administrator creates a table. */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { call, tablePath } from '../common/api.ts';
+import { sendChange, tablePath } from '../common/api.ts';
 import { linkTo, navigate } from '../common/route.ts';
 import { Dialog, Field } from '../common/widgets.tsx';
 import type { FormValues } from '../common/widgets.tsx';
+
+/** The server refuses other names in HBase's words, and a URL cannot carry `.` or `..`. */
+const TABLE_NAME = /^(?:[\p{Alphabetic}\p{Nd}_]+:)?(?![.-])[\p{Alphabetic}\p{Nd}_.-]+$/u;
 
 export function CreateTable({ onCreated }: { onCreated: () => void }): JSX.Element {
   const [isOpen, setOpen] = useState(false);
@@ -19,16 +22,19 @@ export function CreateTable({ onCreated }: { onCreated: () => void }): JSX.Eleme
 function CreateDialog(props: { onCreated: () => void; onClose: () => void }): JSX.Element {
   const [count, setCount] = useState(1);
   const indexes = Array.from({ length: count }, (_, index) => index);
-  const create = async (values: FormValues): Promise<void> => {
+  const create = async (values: FormValues, signal: AbortSignal): Promise<void> => {
     const given = (name: string): string | undefined => values[name]!.trim() || undefined;
     const table = given('table') ?? '';
-    // A URL cannot carry these as a part of its path.
-    if (/^\.{0,2}$/.test(table)) throw new Error(`"${table}" is not a table name.`);
+    if (!TABLE_NAME.test(table)) {
+      throw new Error(
+        `"${table}" is not a table name. Use letters, digits and _, and after the first also - and ., as in my_table.`,
+      );
+    }
     const families = indexes
       .map((i) => ({ name: given(`f${i}`), VERSIONS: given(`v${i}`), TTL: given(`t${i}`) }))
       .filter((family) => Object.values(family).some((value) => value !== undefined));
     const splits = (given('splits')?.split(',') ?? []).map((key) => key.trim());
-    await call(tablePath(table, '/create'), { families, splits });
+    await sendChange(tablePath(table, '/create'), { families, splits }, signal);
     props.onCreated();
     navigate(linkTo('tables', { table: table.replace(/^default:/, '') }));
   };

@@ -4,13 +4,14 @@ import { useState } from 'preact/hooks';
 import {
   ROW_KEY_NAME,
   TYPES_ATTRIBUTE,
+  fixedTypeOf,
   hasUnreadableTypes,
   readSavedTypes,
 } from '../../src/base/model/column_types/attribute.ts';
 import { VALUE_TYPES } from '../../src/base/model/column_types/values.ts';
 import type { ValueType } from '../../src/base/model/column_types/values.ts';
 import type { RowsJson, TableJson } from '../../src/server/http/api/shapes.ts';
-import { call, tablePath, useApi } from '../common/api.ts';
+import { sendChange, tablePath, useApi } from '../common/api.ts';
 import { visibleKey } from '../common/keys.ts';
 import { Card, Field, List, Problem, Select, submitted } from '../common/widgets.tsx';
 import { flinkTable } from './flink.ts';
@@ -27,9 +28,10 @@ export function Types({ schema, onChanged }: Props): JSX.Element {
   const [error, setError] = useState<Error | null>(null);
   const [added, setAdded] = useState<ValueType>('long');
   const [showsFlink, setShowsFlink] = useState(false);
-  const { columns, key } = readSavedTypes(schema);
+  const saved = readSavedTypes(schema);
+  const { columns, key } = saved;
   const set = async (name: string, type: ValueType | null): Promise<void> => {
-    await call(tablePath(schema.name, '/types'), { types: { [name]: type } });
+    await sendChange(tablePath(schema.name, '/types'), { types: { [name]: type } });
     setError(null);
     onChanged!();
   };
@@ -38,7 +40,9 @@ export function Types({ schema, onChanged }: Props): JSX.Element {
     set(submitted(event)['name']!.trim(), added).then(() => form.reset(), setError);
   };
   const typeCell = ([name, type]: [string, ValueType]): JSX.Element | string =>
-    onChanged === null ? (
+    fixedTypeOf(saved, name) === type ? (
+      `${type} (declared)`
+    ) : onChanged === null ? (
       type
     ) : (
       <Select
@@ -49,7 +53,7 @@ export function Types({ schema, onChanged }: Props): JSX.Element {
       />
     );
   return (
-    <Card title="Column types" aside="a hint for showing cells; no write is checked">
+    <Card title="Column types" aside="how cells are shown and entered">
       {hasUnreadableTypes(schema) && (
         <Problem error={{ message: `The attribute ${TYPES_ATTRIBUTE} cannot be read.` }} />
       )}

@@ -2,12 +2,12 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { StatusJson } from '../../src/server/http/api/shapes.ts';
-import { call, useApi, withQuery } from '../common/api.ts';
+import { sendChange, useApi, withQuery } from '../common/api.ts';
 import { count, duration, plural, size, time } from '../common/format.ts';
 import { linkTo } from '../common/route.ts';
 import type { Parameters } from '../common/route.ts';
 import { Card, Dialog, List, Problem } from '../common/widgets.tsx';
-import type { Column } from '../common/widgets.tsx';
+import type { Column, FormValues } from '../common/widgets.tsx';
 import { Oracle } from './oracle.tsx';
 
 const STATES = { PREPARED: 'Prepared', OPEN: 'Open', COMMITTED: 'Committed', ABORTED: 'Aborted' };
@@ -23,6 +23,7 @@ interface Transaction {
   readonly producer?: string;
   readonly reason?: string;
   readonly tso?: string;
+  readonly tables?: readonly string[];
   readonly rows: number;
   readonly bytes: number;
   readonly created_at: number;
@@ -167,18 +168,25 @@ function columnsOf(state: State, nowMs: number): Column<Transaction>[] {
 }
 
 function Decide(props: Decision & { onDone: () => void; onClose: () => void }): JSX.Element {
-  const { txn_id, label, namespace, rows } = props.transaction;
+  const { txn_id, label, namespace, rows, tables = [] } = props.transaction;
   const isCommit = props.verb === 'commit';
   const action = isCommit ? 'Commit' : 'Roll back';
-  const decide = async (): Promise<void> => {
-    await call(`transaction/${props.verb}`, { txn_id, label, namespace, by_hand: true });
+  const decide = async (_: FormValues, signal: AbortSignal): Promise<void> => {
+    await sendChange(
+      `transaction/${props.verb}`,
+      { txn_id, label, namespace, by_hand: true },
+      signal,
+    );
     props.onDone();
   };
   return (
     <Dialog title={`${action} ${label}?`} action={action} onSubmit={decide} onClose={props.onClose}>
       <p>
-        This {isCommit ? 'publishes' : 'discards'} {plural(rows, 'row')} and cannot be undone.
-        Decide here only if the writer will not. The server logs who decided.
+        This {isCommit ? 'applies' : 'discards'} the puts and deletes of {plural(rows, 'row')}
+        {tables.length > 0 &&
+          ` in ${tables.length === 1 ? 'table' : 'tables'} ${tables.join(', ')}`}
+        , and cannot be undone. Decide here only if the writer will not. The server logs who
+        decided.
       </p>
     </Dialog>
   );

@@ -357,7 +357,7 @@ test('keys of several parts and dates are shown, and taken in prefixes, bounds a
   const page = await openPage(`${url}rows?table=budgets&prefix=web`);
   await keys(page).toEqual(['[web, 1]']);
   await firstRow(page).toEqual(['500', '2030-12-31T00:00:00.000Z']);
-  expect(await downloadRows(page, 'CSV')).toBe(
+  expect(await downloadRows(page, 'CSV', 'Cells')).toBe(
     'row,d:euros,d:expires\n4web\\x00+\\x80\\x00\\x00\\x01,500,2030-12-31T00:00:00.000Z\n',
   );
   expect(await downloadRows(page, 'CSV', 'Records')).toBe(

@@ -161,6 +161,12 @@ export const typeOfColumn = (types: ColumnTypes, name: string): ValueType | unde
 export const fieldTypeIn = ({ fields, maps }: SavedTypes, name: string): FieldType | undefined =>
   fields.get(name) ?? maps.get(familyOfName(name));
 
+/** Returns the type of a declared field or map, unless it holds bytes, which any type may show. */
+export function fixedTypeOf(saved: SavedTypes, name: string): ValueType | undefined {
+  const type = shownTypeOf(fieldTypeIn(saved, name) ?? 'binary');
+  return saved.isDeclared && type !== 'binary' ? type : undefined;
+}
+
 /** Returns the maps that can belong to no declaration of another family. */
 export function mapsOfFamily({ fields, maps, owners }: SavedTypes, family: string): string[] {
   const isAlone = [...fields.keys()].every((name) => familyOfName(name) === family);

@@ -5,6 +5,7 @@
  *     POST /api/tables/NAME/types     {"types":{"f:n":"long","f:old":null}}
  */
 import { canonicalTableName, saveColumnTypes, toValueType } from '../../../base/model/index.ts';
+import { canonicalName, fixedTypeOf, readSavedTypes } from '../../../base/model/index.ts';
 import type { FamilySpec, ValueType } from '../../../base/model/index.ts';
 import { checkNewTable } from '../../master/master.ts';
 import { byteTextOf } from './byte_text.ts';
@@ -23,7 +24,16 @@ export function addTableWriteRoutes(router: Router, deps: ApiDependencies): void
     await admin.createTable({ name, families, ...splitsOf(body) });
   });
   router.addJson('POST /api/tables/:table/types', async (body, request) => {
-    await saveColumnTypes(admin, tableNameOf(request), typesOf(body));
+    const [name, types] = [tableNameOf(request), typesOf(body)];
+    const saved = readSavedTypes(await admin.describeTable(name));
+    for (const [column, type] of types) {
+      const fixed = fixedTypeOf(saved, canonicalName(column));
+      if (fixed === undefined || fixed === type) continue;
+      throw badRequest(
+        `table ${name} declares ${column} as ${fixed}: only its program can change that`,
+      );
+    }
+    await saveColumnTypes(admin, name, types);
   });
 }
 
