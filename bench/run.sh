@@ -3,6 +3,7 @@
 # bench/README.md describes them.
 set -eu
 cd "$(dirname "$0")/.."
+. test/support/java17.sh
 name=main
 case ${1:--} in -*) ;; *) name=$1 && shift ;; esac
 names() {

@@ -38,6 +38,7 @@ bash test/interop/kits/run.sh package executable manual beam
 platform=$(node -p 'process.platform + "-" + process.arch')
 cp build/cellar "$out/cellar-$version-$platform"
 cp build/LICENSE* "build/cellardb-$version-py3-none-any.whl" "$out"
+. test/support/java17.sh
 cp kits/java/pom.xml "$out/cellar-kits-$version.pom"
 for module in testing hbase-testing-util hbase1-testing-util; do
   cp "kits/java/$module/target/cellar-$module-$version.jar" "$out"

@@ -68,9 +68,8 @@ public final class ExactlyOnceExample {
             // Small loads, so that the killed task has rows on the server.
             .setFlushBytes(4096)
             // A random key makes a record that is written twice show as two rows.
-            .setSerializer(
-                (n, out) ->
-                    out.row("record-" + n + "/" + UUID.randomUUID()).put("d", "n", Values.of(n)))
+            .setSerializer((n, out) ->
+                out.row("record-" + n + "/" + UUID.randomUUID()).put("d", "n", Values.of(n)))
             .build();
     DataGeneratorSource<Long> numbers =
         new DataGeneratorSource<>(

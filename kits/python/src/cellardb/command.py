@@ -14,7 +14,7 @@ _NODE_PROCESSORS = {"x86_64": "x64", "amd64": "x64", "aarch64": "arm64"}
 
 SOURCES = (
     "The server is the program that CELLAR_BIN names, else this package's executable, "
-    "else its script under Node 20.19 or newer."
+    "else its script under Node 26 or newer."
 )
 
 

@@ -46,14 +46,13 @@ public record Declaration(
     }
     List<Index> indexes = new ArrayList<>();
     orEmpty(saved.indexes())
-        .forEach(
-            (name, index) -> {
-              // An index without its family is not built.
-              if (index != null && index.on() != null && families.contains("_x" + index.id())) {
-                List<String> columns = index.on().stream().map(part -> part.get(0)).toList();
-                indexes.add(new Index(name, "_x" + index.id(), columns, index.unique()));
-              }
-            });
+        .forEach((name, index) -> {
+          // An index without its family is not built.
+          if (index != null && index.on() != null && families.contains("_x" + index.id())) {
+            List<String> columns = index.on().stream().map(part -> part.get(0)).toList();
+            indexes.add(new Index(name, "_x" + index.id(), columns, index.unique()));
+          }
+        });
     Map<String, String> codecs = new HashMap<>(orEmpty(saved.fields()));
     codecs.putAll(orEmpty(saved.maps()));
     return new Declaration(codecs, orEmpty(saved.required()), indexes);

@@ -25,11 +25,10 @@ record SinkSettings(
   /** Returns whether sink.skip-labels covers the label. */
   boolean isSkipped(String label) {
     return skippedLabels.stream()
-        .anyMatch(
-            skipped ->
-                skipped.endsWith("*")
-                    ? label.startsWith(skipped.substring(0, skipped.length() - 1))
-                    : label.equals(skipped));
+        .anyMatch(skipped ->
+            skipped.endsWith("*")
+                ? label.startsWith(skipped.substring(0, skipped.length() - 1))
+                : label.equals(skipped));
   }
 
   /** Returns whether the name is that of the sink's table, with or without its namespace. */

@@ -93,10 +93,9 @@ class ApacheConnectorsTest {
 
   private static List<String> cells(String table) {
     return FIRST.scan(table).entrySet().stream()
-        .flatMap(
-            row ->
-                row.getValue().entrySet().stream()
-                    .map(cell -> row.getKey() + cell.getKey() + "=" + cell.getValue().hex()))
+        .flatMap(row ->
+            row.getValue().entrySet().stream()
+                .map(cell -> row.getKey() + cell.getKey() + "=" + cell.getValue().hex()))
         .toList();
   }
 }

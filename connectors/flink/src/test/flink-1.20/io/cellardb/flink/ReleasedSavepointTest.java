@@ -53,11 +53,13 @@ class ReleasedSavepointTest {
     sql.executeSql(
         """
         CREATE TABLE numbers (n BIGINT) WITH ('connector' = 'datagen',
-          'fields.n.kind' = 'sequence', 'fields.n.start' = '1', 'fields.n.end' = '600')""");
+          'fields.n.kind' = 'sequence', 'fields.n.start' = '1', 'fields.n.end' = '600')\
+        """);
     sql.executeSql(
         """
         CREATE TABLE sink (k STRING, d ROW<c BIGINT>) WITH ('connector' = 'cellar', 'url' = '%s',
-          'table-name' = 'released', 'sink.require-primary-key' = 'false')"""
+          'table-name' = 'released', 'sink.require-primary-key' = 'false')\
+        """
             .formatted(server.url()));
     sql.executeSql(
             "INSERT INTO sink SELECT CAST(n AS STRING), ROW(COUNT(*)) FROM numbers GROUP BY n")

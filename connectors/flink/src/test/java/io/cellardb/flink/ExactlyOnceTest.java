@@ -117,19 +117,18 @@ class ExactlyOnceTest {
   /** Writes a row for each record, and updates or deletes one of a few that all subtasks share. */
   private CellarSinkBuilder<String> orders(String url) {
     return sink(url)
-        .setSerializer(
-            (key, out) -> {
-              int n = Integer.parseInt(key.split("/")[0]);
-              for (String row : List.of(key, "hot" + n % 41)) {
-                out.row(row)
-                    .put("d", "status", Values.of(n % 3 == 0 ? "paid" : "open"))
-                    .put("d", "owner", Values.of("u" + n % 7))
-                    .put("d", "total", Values.of(n));
-              }
-              if (n % 5 == 0) {
-                out.row("hot" + n % 37).delete();
-              }
-            });
+        .setSerializer((key, out) -> {
+          int n = Integer.parseInt(key.split("/")[0]);
+          for (String row : List.of(key, "hot" + n % 41)) {
+            out.row(row)
+                .put("d", "status", Values.of(n % 3 == 0 ? "paid" : "open"))
+                .put("d", "owner", Values.of("u" + n % 7))
+                .put("d", "total", Values.of(n));
+          }
+          if (n % 5 == 0) {
+            out.row("hot" + n % 37).delete();
+          }
+        });
   }
 
   @Test
@@ -295,9 +294,8 @@ class ExactlyOnceTest {
           .max(
               Comparator.comparing(
                   folder -> Long.valueOf(folder.getFileName().toString().substring(4))))
-          .ifPresent(
-              folder ->
-                  config.setString("execution.state-recovery.path", folder.toUri().toString()));
+          .ifPresent(folder ->
+              config.setString("execution.state-recovery.path", folder.toUri().toString()));
     }
     return config;
   }

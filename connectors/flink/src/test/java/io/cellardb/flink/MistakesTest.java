@@ -98,11 +98,10 @@ class MistakesTest {
     String savepoint = stop(running(null, 1, unnamedSink()));
     int before = FIRST.scan(table).size();
     JobClient second = running(savepoint, 1, unnamedSink());
-    waitUntilCondition(
-        () -> {
-          cluster.triggerCheckpoint(second.getJobID()).get();
-          return FIRST.scan(table).size() > before;
-        });
+    waitUntilCondition(() -> {
+      cluster.triggerCheckpoint(second.getJobID()).get();
+      return FIRST.scan(table).size() > before;
+    });
     stop(second);
     assertFails(submit(Jobs.onRequest(1000, savepoint), 2, unnamedSink()), "written twice");
     assertEachRecordOnce();
@@ -187,11 +186,10 @@ class MistakesTest {
     return CellarSink.<Long>builder()
         .setUrl(FIRST.url())
         .setTable(table, "d")
-        .setSerializer(
-            (n, out) ->
-                out.row(n + "/" + UUID.randomUUID())
-                    .put("d", "q", Values.of(1))
-                    .put("e", "q", Values.of(2)));
+        .setSerializer((n, out) ->
+            out.row(n + "/" + UUID.randomUUID())
+                .put("d", "q", Values.of(1))
+                .put("e", "q", Values.of(2)));
   }
 
   /** Submits an endless job, whose source counts from 0. */

@@ -144,18 +144,17 @@ public final class TableClient {
 
   /** Reads a page with retries, and pins the TSO again if its pin is gone. */
   Page pinnedPage(Position pin, Duration lease, KeyRange range, long limit) throws IOException {
-    return retrying(
-        () -> {
-          try {
-            return page(pin, range, limit);
-          } catch (CellarException e) {
-            if (!e.code().equals("PIN_NOT_FOUND")) {
-              throw e;
-            }
-            renew(pin, lease);
-            return page(pin, range, limit);
-          }
-        });
+    return retrying(() -> {
+      try {
+        return page(pin, range, limit);
+      } catch (CellarException e) {
+        if (!e.code().equals("PIN_NOT_FOUND")) {
+          throw e;
+        }
+        renew(pin, lease);
+        return page(pin, range, limit);
+      }
+    });
   }
 
   private Page page(Position pin, KeyRange range, long limit) throws IOException {

@@ -101,12 +101,11 @@ class DeclaredSqlTest {
 
   @Test
   void aRowThatAnIndexRefusesFailsTheJobAndLeavesNoTransaction() {
-    assertThatThrownBy(
-            () ->
-                insert(
-                    "d ROW<owner STRING, total BIGINT>",
-                    ", 'sink.ignore-null-value' = 'true'",
-                    "ROW('bo', CAST(NULL AS BIGINT))"))
+    assertThatThrownBy(() ->
+            insert(
+                "d ROW<owner STRING, total BIGINT>",
+                ", 'sink.ignore-null-value' = 'true'",
+                "ROW('bo', CAST(NULL AS BIGINT))"))
         .hasStackTraceContaining("record 'a' into index byOwner");
     assertThat(run("return db.transactions.list({ state: 'OPEN' })")).isEqualTo("[]");
   }

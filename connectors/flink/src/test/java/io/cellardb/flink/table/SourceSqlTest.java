@@ -74,10 +74,9 @@ class SourceSqlTest {
     sql.getConfig().set("restart-strategy.type", "exponential-delay");
     declare("absent", "k INT, nope ROW<i INT>", "");
     sql.executeSql("CREATE VIEW s AS SELECT k, PROCTIME() AS now FROM (VALUES (1)) AS v(k)");
-    assertThatThrownBy(
-            () ->
-                query(
-                    "SELECT absent.nope FROM s JOIN absent FOR SYSTEM_TIME AS OF s.now ON absent.k = s.k"))
+    assertThatThrownBy(() ->
+            query(
+                "SELECT absent.nope FROM s JOIN absent FOR SYSTEM_TIME AS OF s.now ON absent.k = s.k"))
         .hasStackTraceContaining("no column family 'nope'");
     declare("wrong", "k INT, d ROW<i BIGINT>", "");
     assertThatThrownBy(() -> query("SELECT * FROM wrong"))

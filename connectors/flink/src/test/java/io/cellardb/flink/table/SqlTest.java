@@ -102,9 +102,8 @@ class SqlTest {
         TestServer.url("&write_mode=random", FIRST.host(), SECOND.host()),
         "");
     String words = " FROM (VALUES ('a'), ('b')) AS v(k)";
-    assertThatThrownBy(
-            () ->
-                sql.executeSql("INSERT INTO sink SELECT k, ROW(COUNT(*))" + words + " GROUP BY k"))
+    assertThatThrownBy(() ->
+            sql.executeSql("INSERT INTO sink SELECT k, ROW(COUNT(*))" + words + " GROUP BY k"))
         .hasStackTraceContaining("an updating query with write_mode=random");
     sql.executeSql("INSERT INTO sink SELECT k, ROW(1)" + words).await();
     assertThat(FIRST.scan(table).size() + SECOND.scan(table).size()).isEqualTo(2);

@@ -46,14 +46,13 @@ public final class CellarServer implements AutoCloseable {
    */
   public String address(String listener) {
     return readField(listener)
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException(
-                    "Cellar has no listener "
-                        + listener
-                        + "; start it with --"
-                        + listener
-                        + "-port 0"));
+        .orElseThrow(() ->
+            new IllegalArgumentException(
+                "Cellar has no listener "
+                    + listener
+                    + "; start it with --"
+                    + listener
+                    + "-port 0"));
   }
 
   private Optional<String> readField(String name) {

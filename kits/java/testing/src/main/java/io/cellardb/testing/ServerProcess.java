@@ -75,7 +75,7 @@ final class ServerProcess {
         "cannot start Cellar:"
             + failures
             + "\nThe server is the program that CELLAR_BIN names, else this jar's executable,"
-            + " else its script under Node 20.19 or newer.");
+            + " else its script under Node 26 or newer.");
   }
 
   private ServerProcess(List<String> command) throws IOException {

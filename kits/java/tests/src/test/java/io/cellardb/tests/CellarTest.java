@@ -108,7 +108,7 @@ class CellarTest {
     String message =
         assertThrows(IOException.class, () -> Cellar.start("--no-such-flag")).getMessage();
     assertTrue(message.contains("unknown option '--no-such-flag'"), message);
-    assertFalse(message.contains("Node 20"), message);
+    assertFalse(message.contains("Node 26"), message);
   }
 
   @Test

@@ -50,11 +50,10 @@ class OutageTest {
     cluster.waitForRegionServerToStop(last, 60_000);
     assertEquals(0, cluster.getNumLiveRegionServers());
     FutureTask<String> write =
-        new FutureTask<>(
-            () -> {
-              Rows.add(connection, "c");
-              return Rows.keys(connection);
-            });
+        new FutureTask<>(() -> {
+          Rows.add(connection, "c");
+          return Rows.keys(connection);
+        });
     new Thread(write).start();
     Rows.assertOutage(util.getConfiguration());
     assertFalse(write.isDone());
