@@ -1,5 +1,5 @@
 # Cellar as a server: small, unprivileged, one port for all protocols. See docs/server.md.
-FROM node:24-alpine AS build
+FROM node:26-alpine AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts
@@ -10,7 +10,7 @@ RUN npm run build \
   && npm pkg set 'dependencies.@aws-sdk/client-s3=*' \
   && npm prune --omit=dev --ignore-scripts
 
-FROM node:24-alpine
+FROM node:26-alpine
 WORKDIR /cellar
 COPY --from=build /build/package.json ./
 COPY --from=build /build/node_modules node_modules

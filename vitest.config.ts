@@ -3,12 +3,9 @@ import { bindImports } from './test/support/bind_imports.ts';
 
 /**
  * Tests run much code briefly, and with its defaults V8's optimizer takes a quarter of their
- * processor time. These flags make it do less. Only Node 20 is known to accept the second.
+ * processor time. This flag makes it do less.
  */
-const V8_FLAGS = [
-  '--max-inlined-bytecode-size-cumulative=100',
-  ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=500000'] : []),
-];
+const V8_FLAGS = ['--max-inlined-bytecode-size-cumulative=100'];
 
 /** Hides the test runner and `cellardb/testing` from the library, which then loads as in production. */
 const IS_AS_IN_PRODUCTION = process.env['CELLAR_TEST_CHECKS'] === 'off';
@@ -24,7 +21,7 @@ export default defineConfig({
     // Threads take no V8 flags, and a thread that starts a process copies the page tables of all.
     pool: 'forks',
     execArgv: V8_FLAGS,
-    // Node 20 parses these certificates at each start, which triples its time. Only npm needs them.
+    // Node parses these certificates at each start. Only npm needs them.
     env: {
       NODE_EXTRA_CA_CERTS: '',
       CELLAR_NPM_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '',
@@ -36,7 +33,9 @@ export default defineConfig({
     // By default one core is left for the watcher, which is half of a small machine.
     maxWorkers: '100%',
     // Each run would otherwise transform all of src again. The cache holds resolved imports.
-    experimental: { fsModuleCache: !IS_AS_IN_PRODUCTION },
+    fsModuleCache: !IS_AS_IN_PRODUCTION,
+    // Some tests assert on the calls that a hook has made, or has not.
+    clearMocks: false,
     testTimeout: 60_000,
     hookTimeout: 60_000,
   },

@@ -163,13 +163,14 @@ install() {
   stop_if_failed
 }
 
-newest_node=26.10.0
-# Installs it in $scratch/node.
-install_newest_node() {
-  step "Node $newest_node" 600 micromamba create -qy --prefix "$scratch/node" --override-channels --channel conda-forge "nodejs=$newest_node"
-}
-
 can_install_packages() { [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; }
+
+# Installs the JDK that test/support/java17.sh selects.
+install_java17() {
+  if can_install_packages && [ -z "${JAVA_17_HOME:-}" ] && ! dpkg -s openjdk-17-jdk-headless >/dev/null 2>&1; then
+    step 'Java 17' 600 sh -c 'apt-get update -qq && apt-get install -y -qq openjdk-17-jdk-headless'
+  fi
+}
 
 # hbase_classes [-v]: prints the classes of HBase's tests that need a quiet machine, or with -v all others.
 hbase_classes() {

@@ -1,5 +1,6 @@
-// Puts each WebAssembly codec, with its binary, into one file of dist/bundle. The packages read
-// their binaries from their own folders, which an application's bundle or trace would lack.
+// Puts each codec's package into one CommonJS file of dist/bundle. LZ4's reads its binary from its
+// own folder, which an application's bundle or trace would lack. XML's is an ES module, which
+// Jest cannot load.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
@@ -13,12 +14,7 @@ export const CODECS = [
     binary: 'lz4_wasm_nodejs_bg.wasm',
     read: /const path = require\('path'\)[^]*?const (bytes) = .*/,
   },
-  {
-    name: '@bokuweb/zstd-wasm',
-    file: 'zstd.cjs',
-    binary: 'zstd.wasm',
-    read: /const \{ readFile \}[^]*?const (buf) = .*/,
-  },
+  { name: '@rgrove/parse-xml', file: 'xml.cjs' },
 ];
 
 /**
@@ -49,19 +45,24 @@ export async function writeCodecs(dist) {
   const inside = [];
   for (const { name, file, binary, read } of CODECS) {
     const input = createRequire(import.meta.url).resolve(name);
-    const source = readFileSync(input, 'utf8');
-    if (!read.test(source)) throw new Error(`cannot find where ${name} reads ${binary}`);
-    const base64 = readFileSync(path.join(path.dirname(input), binary), 'base64');
-    const inlined = source
-      .replace(read, `const $1 = Buffer.from('${base64}', 'base64');`)
-      // An application's bundle may have no `require`.
-      .replace('require(`util`)', `process.getBuiltinModule('util')`);
-    const plugin = { name: 'inlined', load: (id) => (id === input ? inlined : null) };
-    const build = await rolldown({ input, platform: 'node', plugins: [plugin] });
+    const plugins = binary ? [inlining(input, binary, read)] : [];
+    const build = await rolldown({ input, platform: 'node', plugins });
     const { output } = await build.generate({ format: 'cjs', comments: false });
     await build.close();
     writeFileSync(path.join(dist, 'bundle', file), output[0].code);
     inside.push(...output[0].moduleIds);
   }
   return inside;
+}
+
+/** @type {(input: string, binary: string, read: RegExp) => import('rolldown').Plugin} */
+function inlining(input, binary, read) {
+  const source = readFileSync(input, 'utf8');
+  if (!read.test(source)) throw new Error(`cannot find where ${input} reads ${binary}`);
+  const base64 = readFileSync(path.join(path.dirname(input), binary), 'base64');
+  const inlined = source
+    .replace(read, `const $1 = Buffer.from('${base64}', 'base64');`)
+    // An application's bundle may have no `require`.
+    .replace('require(`util`)', `process.getBuiltinModule('util')`);
+  return { name: 'inlined', load: (id) => (id === input ? inlined : null) };
 }

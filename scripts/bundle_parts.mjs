@@ -29,6 +29,8 @@ export const PROGRAM_PARTS = {
   rest: under('dist/protocol/gateway/rest', 'dist/server/gateway/rest'),
   thrift: under('dist/protocol/gateway/thrift'),
   regex: under('dist/base/filter/regex'),
+  // Its regular expressions take long to load.
+  width: under('(?<!cli-progress/)node_modules/(?:string-width|get-east-asian-width)'),
   openapi: under('dist/server/http/openapi'),
   schedule: under('dist/tools/backup/schedule/(?!settings)\\w+'),
   // A server's health check asks whether replication is stalled.

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { rolldown } from 'rolldown';
 import { transform } from 'rolldown/utils';
 
-/** Node 20 has no `using`, so the compiler imports a helper, which only the bundler can resolve. */
+/** The target has no `using`, so the compiler imports a helper, which only the bundler can resolve. */
 export const USING_HELPER = '@oxc-project/runtime/helpers/usingCtx';
 export const USING_FILE = 'using.js';
 

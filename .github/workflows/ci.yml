@@ -23,7 +23,6 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04, macos-15, windows-2025]
-        node: [20, 24, 26]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     steps:
@@ -31,7 +30,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npm test
@@ -45,7 +44,7 @@ jobs:
     timeout-minutes: ${{ github.event_name == 'workflow_dispatch' && 360 || 45 }}
     # The scripts install Debian packages and mount disk images, which needs root.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
@@ -55,14 +54,17 @@ jobs:
       - run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           apt-get update -qq
-          apt-get install -y -qq openjdk-17-jdk-headless maven python3-pip python3-venv
       - uses: mamba-org/setup-micromamba@v2
+        with:
+          environment-name: tools
+          create-args: --override-channels --channel conda-forge openjdk=25 maven=3.10 python=3.15 pip
+      - run: echo "$MAMBA_ROOT_PREFIX/envs/tools/bin" >>"$GITHUB_PATH"
       - if: github.event_name != 'workflow_dispatch'
         run: bash .ci/run
       - if: github.event_name == 'workflow_dispatch'
         uses: actions/setup-go@v6
         with:
-          go-version: stable
+          go-version: '1.27'
           cache: false
       - if: github.event_name == 'workflow_dispatch'
         env:

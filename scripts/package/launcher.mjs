@@ -8,8 +8,8 @@ import { unpack } from './unpack.mjs';
 /** @returns {string | null} */
 function unpackOrReport() {
   try {
-    if (process.getBuiltinModule === undefined) {
-      throw new Error(`cannot run on Node ${process.version}; install 20.19 or newer`);
+    if (parseInt(process.versions.node) < 26) {
+      throw new Error(`cannot run on Node ${process.version}; install 26 or newer`);
     }
     return unpack(archive);
   } catch (error) {

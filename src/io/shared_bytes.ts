@@ -3,7 +3,7 @@ import { markAsUntransferable } from 'node:worker_threads';
 
 /**
  * Returns `bytes` after marking its memory so that `postMessage` cannot take it away from the other
- * views, as Node marks its Buffer pool. Node 20 then copies the memory; later versions throw.
+ * views, as Node marks its Buffer pool. An attempt then throws.
  */
 export function sharedBytes<T extends Uint8Array>(bytes: T): T {
   markAsUntransferable(bytes.buffer);

@@ -17,7 +17,7 @@ beforeAll(async () => {
   mkdirSync(path.join(project, 'node_modules'));
   symlinkSync(ROOT, path.join(project, 'node_modules/cellardb'), 'junction');
   copyFileSync(path.join(ROOT, 'examples/tracker.ts'), path.join(project, 'tracker.mts'));
-  const tsc = path.join(ROOT, 'node_modules/typescript/bin/tsc');
+  const tsc = path.join(ROOT, 'node_modules/@typescript/native/bin/tsc');
   execFileSync(process.execPath, [tsc, '--init'], { cwd: project });
   // As for an installed package, the types must be named without a path into the checkout.
   execFileSync(process.execPath, [tsc, '--preserveSymlinks'], { cwd: project, stdio: 'inherit' });

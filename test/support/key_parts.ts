@@ -1,5 +1,5 @@
 /** Random values for each type of an `orderedKey`'s parts. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export const PART_VALUES = {
   text: fc.oneof(

@@ -10,7 +10,7 @@ const run = (program: string, args: readonly string[], out: Out = 'pipe'): strin
   execFileSync(program, args, {
     encoding: 'utf8',
     stdio: ['ignore', out, 'pipe'],
-    // Node 20 would parse these certificates at each start.
+    // Node would parse these certificates at each start.
     env: { ...process.env, NODE_EXTRA_CA_CERTS: '' },
   });
 

@@ -1,6 +1,5 @@
 /** Turns saved results into the Markdown of docs/bench.md. */
 import { formatRatio } from '../common/stats.ts';
-import { groupBy } from '../../../src/tools/backup/common/group_by.ts';
 import { CLIFFS, PLAIN } from '../../workloads/embedded/stores/cliffs.ts';
 import type { Row } from '../run/turns.ts';
 import type { Part } from '../run/workloads.ts';
@@ -92,10 +91,10 @@ export const markdown = (head: readonly string[], rows: readonly (readonly strin
 /** Returns a part's tables, one for each dataset, under the description of their run. */
 export function partTables(part: Part, result: PartResult | null): string {
   if (result === null) return 'No result is saved.';
-  return [...groupBy(result.rows, ({ run }) => describeRun(run))]
+  return [...Map.groupBy(result.rows, ({ run }) => describeRun(run))]
     .flatMap(([description, ofRun]) => [
       description,
-      ...[...groupBy(ofRun, ({ dataset }) => dataset)].map(([, rows]) =>
+      ...[...Map.groupBy(ofRun, ({ dataset }) => dataset)].map(([, rows]) =>
         part === 'cliffs' ? cliffsTable(rows) : datasetTable(COLUMNS[part], rows),
       ),
     ])

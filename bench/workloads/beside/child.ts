@@ -78,4 +78,4 @@ const result = await (role === 'fill'
   : role === 'opens'
     ? openAndClose()
     : serveCalls());
-process.send!(result, () => process.disconnect());
+process.send!(result, () => process.disconnect!());

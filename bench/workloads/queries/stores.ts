@@ -44,7 +44,7 @@ const INDEXES = {
 } as const;
 const PAGE_ROWS = 50;
 
-// Node 20 parses these certificates before it runs any program.
+// Node parses these certificates before it runs any program.
 const run = (program: string, ...args: string[]): unknown =>
   execFileSync(program, args, {
     stdio: 'pipe',

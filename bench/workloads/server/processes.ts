@@ -59,7 +59,7 @@ export async function startServer(
   args: readonly string[],
   options: ServerOptions,
 ): Promise<RunningServer> {
-  // Node 20 parses these certificates before it runs any program; no server here speaks TLS.
+  // Node parses these certificates before it runs any program; no server here speaks TLS.
   const env = { ...process.env, ...options.env, NODE_EXTRA_CA_CERTS: undefined };
   const child = spawn(command, args, { cwd: options.cwd, env });
   const kill = (): unknown => child.kill('SIGTERM');

@@ -68,7 +68,7 @@ function writeSuite(home: string, runner: Runner, store: string): () => number {
   const text = `${runner.head}\nrequire('../shop.cjs').declareTests('${store}', runner);\n`;
   for (let i = 0; i < FILES; i++)
     fs.writeFileSync(path.join(cwd, `${i}.test.${runner.extension}`), text);
-  // Node 20 would parse these certificates in each process.
+  // Node would parse these certificates in each process.
   const env = { ...process.env, NODE_EXTRA_CA_CERTS: '' };
   return () => {
     const startMs = performance.now();

@@ -14,12 +14,11 @@
  */
 import zlib from 'node:zlib';
 import { putU32, u32 } from '../cell/index.ts';
-import { IoException, toError, warnOfFallback } from '../../io/index.ts';
+import { toError, warnOfFallback } from '../../io/index.ts';
 import { FormatFault, check } from './format_error.ts';
 import { decodeLz4, decodeSnappy } from './chunk_decoders.ts';
 import { encodeSnappy } from './snappy_encoder.ts';
-import { ZSTD_MAGIC, zstdFrameAt } from './zstd_frame.ts';
-import { loadZstdWasm } from './zstd_wasm.ts';
+import { ZSTD_MAGIC } from './zstd_frame.ts';
 
 export type CompressionName = 'NONE' | 'GZ' | 'SNAPPY' | 'LZ4' | 'ZSTD';
 
@@ -42,8 +41,6 @@ export const UNSUPPORTED_COMPRESSIONS: ReadonlyMap<number, string> = new Map([
 
 /** Hadoop's compressors take at most this much in one chunk: io.compression.codec.*.buffersize 256 KiB less overhead. */
 const RUN_LENGTH_MAX = 192 * 1024;
-
-const WRITES_UNCOMPRESSED = 'new files are not compressed';
 
 /** One loaded codec: synchronous once made. */
 export interface Codec {
@@ -97,21 +94,9 @@ export type ChunkCodecName = 'SNAPPY' | 'LZ4' | 'ZSTD';
 const CHUNK_LOADERS = { SNAPPY: snappyChunks, LZ4: lz4Chunks, ZSTD: zstdChunks };
 const chunkCodecs: Partial<Record<ChunkCodecName, ChunkCodec>> = {};
 
-/**
- * Imports a codec's package once in a process. Later calls need no turn of the event loop. Throws
- * IoException if it cannot be loaded, which checks and repairs do not take for damage.
- */
+/** Imports a codec's package once in a process. Later calls need no turn of the event loop. */
 export async function loadChunkCodec(name: ChunkCodecName): Promise<ChunkCodec> {
-  try {
-    return (chunkCodecs[name] ??= await CHUNK_LOADERS[name]());
-  } catch (cause) {
-    throw new IoException(describeMissing(name, cause), '', { cause });
-  }
-}
-
-function describeMissing(name: ChunkCodecName, cause: unknown): string {
-  const reason = toError(cause).message.split('\n', 1)[0];
-  return `cannot load the ${name} codec, which needs WebAssembly and all files of the package cellardb: ${reason}`;
+  return (chunkCodecs[name] ??= await CHUNK_LOADERS[name]());
 }
 
 /**
@@ -129,20 +114,10 @@ export class Codecs {
     return name === 'NONE' ? null : this.#loaded.get(name);
   }
 
-  /** Loads every codec that can be loaded. The failure of another is left to its first use. */
+  /** Loads every codec, so that no later use waits. */
   async loadAll(): Promise<void> {
     const names = Object.keys(COMPRESSION_IDS) as CompressionName[];
-    await Promise.allSettled(names.map((name) => this.load(name)));
-  }
-
-  /** As `load`, but warns and returns null if the codec is missing, so that flushes go on. */
-  async loadToWrite(name: CompressionName): Promise<Codec | null> {
-    try {
-      return await this.load(name);
-    } catch (error) {
-      warnOfFallback(`${toError(error).message}; ${WRITES_UNCOMPRESSED}`);
-      return null;
-    }
+    await Promise.all(names.map((name) => this.load(name)));
   }
 
   async load(name: CompressionName): Promise<Codec | null> {
@@ -259,8 +234,12 @@ async function lz4Chunks(): Promise<ChunkCodec> {
       decompress: decodeLz4,
     };
   } catch (cause) {
+    const reason = toError(cause).message.split('\n', 1)[0];
     const compress = (data: Uint8Array): Uint8Array => {
-      warnOfFallback(`${describeMissing('LZ4', cause)}; ${WRITES_UNCOMPRESSED}`);
+      warnOfFallback(
+        'cannot load the LZ4 codec, which needs WebAssembly and all files of the package ' +
+          `cellardb: ${reason}; new files are not compressed`,
+      );
       return encodeLz4Literals(data);
     };
     return { compress, decompress: decodeLz4 };
@@ -275,34 +254,10 @@ function encodeLz4Literals(data: Uint8Array): Uint8Array {
   return Buffer.concat([Uint8Array.of(0xf0), full, Uint8Array.of(rest % 255), data]);
 }
 
-/** What Node 22.15 and later have in `node:zlib`; the types are those of Node 20. */
-interface NodeZstd {
-  zstdCompressSync(data: Uint8Array): Uint8Array;
-  zstdDecompressSync(data: Uint8Array, options: { maxOutputLength: number }): Uint8Array;
-}
-
-function hasZstd(module: object): module is NodeZstd {
-  return 'zstdCompressSync' in module && 'zstdDecompressSync' in module;
-}
-
-/** Level of the WebAssembly compressor: the fastest, 116 MB/s. */
-const ZSTD_LEVEL = 1;
-
-async function zstdChunks(): Promise<ChunkCodec> {
-  const native: object = zlib;
-  if (hasZstd(native)) {
-    return {
-      compress: (data) => native.zstdCompressSync(data),
-      decompress: (data, sizeMax) =>
-        attempt(() => native.zstdDecompressSync(data, { maxOutputLength: Math.max(sizeMax, 1) })),
-    };
-  }
-  const zstd = await loadZstdWasm();
-  return {
-    compress: (data) => zstd.compress(data, ZSTD_LEVEL),
-    decompress: (data, sizeMax) => {
-      check((zstdFrameAt(data, 0).size ?? 0) <= sizeMax, 'a zstd frame is longer than its block');
-      return attempt(() => zstd.decompress(data, { defaultHeapSize: sizeMax }));
-    },
-  };
+function zstdChunks(): Promise<ChunkCodec> {
+  return Promise.resolve({
+    compress: (data) => zlib.zstdCompressSync(data),
+    decompress: (data, sizeMax) =>
+      attempt(() => zlib.zstdDecompressSync(data, { maxOutputLength: Math.max(sizeMax, 1) })),
+  });
 }

@@ -24,7 +24,7 @@ interface ZstdFrameHeader {
 }
 
 /** The header of the frame at `at`. Throws FormatFault. */
-export function zstdFrameAt(data: Uint8Array, at: number): ZstdFrameHeader {
+function zstdFrameAt(data: Uint8Array, at: number): ZstdFrameHeader {
   check(data.length - at >= 6 && u32(data, at) === ZSTD_MAGIC, 'a zstd frame has a wrong magic');
   const descriptor = data[at + 4]!;
   const isSingleSegment = (descriptor & 0x20) !== 0;

@@ -1,20 +1,15 @@
 /**
  * The names of local sockets. Linux's abstract names and Windows' pipes leave no file behind, and
- * no cleaner of /tmp removes them. But no abstract name suits all runtimes:
+ * no cleaner of /tmp removes them.
  *
- *     name                 Node 20              later Node, Deno   Bun
- *     108 bytes            yes                  yes                refused
- *     shorter              pads it with zeros   yes                yes
- *     a file in /tmp       yes                  yes                yes
- *
- * A holder listens on two of the three, so that every runtime can use one.
+ * Bun refuses a name of the full 108 bytes. A holder therefore listens on a name of the full size and
+ * a shorter one, and under Bun on a file in /tmp in place of the first.
  */
 import { randomBytes } from 'node:crypto';
 import { RUNTIME } from '../runtime.ts';
 
 /** The size of `sun_path`. */
 const FULL_NAME_SIZE = 108;
-const PADS_NAMES = RUNTIME === 'node' && parseInt(process.versions.node) < 22;
 /** Not `os.tmpdir()`, which differs between users and may be too long for a socket's path. */
 export const SOCKET_FILE: RegExp = /^\/tmp\/cellar-[0-9a-f]{32}\.sock$/;
 
@@ -33,8 +28,7 @@ export const fullAbstractName = (name: string): string => `\0${name}`.padEnd(FUL
 
 /** Returns whether this runtime can listen on and connect to exactly this name. */
 export function isUsableName(path: string): boolean {
-  if (!isAbstractName(path)) return true;
-  return path.length === FULL_NAME_SIZE ? RUNTIME !== 'bun' : !PADS_NAMES;
+  return RUNTIME !== 'bun' || !isAbstractName(path) || path.length !== FULL_NAME_SIZE;
 }
 
 /** Returns new, random names for a holder in this runtime. */
@@ -45,7 +39,7 @@ export function newHolderSockets(platform: string): HolderSockets {
   if (platform !== 'linux') return { socket: file };
   return {
     socket: isUsableName(full) ? full : file,
-    secondSocket: isUsableName(short) ? short : file,
+    secondSocket: short,
   };
 }
 

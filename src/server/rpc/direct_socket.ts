@@ -8,7 +8,7 @@
  * as Node does between processes. If the handle is not as expected (Windows, another runtime,
  * another kind of socket), the socket is used as a plain stream.
  */
-import { Socket } from 'node:net';
+import { Socket, type SocketConstructorOpts } from 'node:net';
 import { NO_BYTES } from '../../base/cell/index.ts';
 import { RUNTIME, offerBytes } from '../../io/index.ts';
 import { inheritPolling } from '../net/polled_writes.ts';
@@ -71,7 +71,8 @@ export class DirectSocket {
       writable: true,
       onread: { buffer: scratch, callback },
     };
-    this.socket = new Socket(options);
+    // The declared type of `handle` is only the public kind.
+    this.socket = new Socket(options as unknown as SocketConstructorOpts);
     inheritPolling(accepted, this.socket);
   }
 

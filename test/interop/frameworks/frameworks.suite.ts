@@ -20,7 +20,7 @@ const FRAMEWORKS = {
   react: '19.3.1',
   'react-dom': '19.3.1',
   vite: '8.4.6',
-  vitest: '4.1.12',
+  vitest: '5.1.2',
   'y-leveldb': '0.2.0',
   yjs: '13.6.33',
 };

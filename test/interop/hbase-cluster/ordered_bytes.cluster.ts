@@ -1,6 +1,6 @@
 /** The parts of an `orderedKey` have the bytes that HBase's class OrderedBytes gives them. */
 import { execFileSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { orderedKey } from '../../../src/index.ts';
 import { PARTS, valuesOf } from '../../support/key_parts.ts';
@@ -14,10 +14,9 @@ function spell(value) {
   return Object.is(value, -0) ? '-0' : String(value.valueOf());
 }
 
-test('every type, in both orders', () => {
-  const cases = PARTS.flatMap((part) =>
-    fc.sample(valuesOf(part), 300).map((value) => ({ part, value })),
-  );
+test('every type, in both orders', async () => {
+  const samples = await Promise.all(PARTS.map((part) => fc.sample(valuesOf(part), 300)));
+  const cases = PARTS.flatMap((part, i) => samples[i].map((value) => ({ part, value })));
   const lines = cases.map(({ part, value }) => `${part}=${spell(value)}`);
   const options = { cwd: import.meta.dirname, input: lines.join('\n') };
   const java = String(execFileSync('bash', ['-ec', JAVA], options)).split('\n');

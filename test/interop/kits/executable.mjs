@@ -44,7 +44,7 @@ test('the licences are beside it', () => {
   const read = (name) => fs.readFileSync(path.join(root, 'build', name), 'utf8');
   assert.match(read('LICENSE'), /Apache License/);
   assert.match(read('LICENSE-node.txt'), /^Node\.js is licensed/);
-  for (const name of ['fastify', 'commander', 'preact', '@bokuweb/zstd-wasm']) {
+  for (const name of ['fastify', 'commander', 'preact', 'lz4-wasm-nodejs']) {
     assert.match(read('LICENSE-packages.txt'), new RegExp(`^${name} \\d`, 'm'));
   }
 });

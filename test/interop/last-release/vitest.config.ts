@@ -5,7 +5,7 @@ export default defineConfig({
   test: {
     include: ['test/interop/last-release/{manual,peers}.suite.ts'],
     globalSetup: 'test/interop/last-release/checkout.ts',
-    // Node 20 parses these certificates at each start of a command.
+    // Node parses these certificates at each start of a command.
     env: { NODE_EXTRA_CA_CERTS: '' },
     testTimeout: 480_000,
   },

@@ -12,7 +12,6 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ROOT } from '../../support/pages.ts';
 
-const NODES = ['20.20', '24.16', '26.10'];
 const TOOLS = { bun: '1.5.0', deno: '2.9.6', esbuild: '0.28.2', '@vercel/nft': '1.11.23' };
 
 const top = mkdtempSync(path.join(tmpdir(), 'cellar-runtimes-'));
@@ -20,7 +19,7 @@ const app = `${top}/installed`;
 const tools = `${top}/tools/node_modules`;
 const env = { ...process.env, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' };
 const RUNTIMES: Record<string, string[]> = {
-  ...Object.fromEntries(NODES.map((one) => [`Node ${one}`, [`${top}/node${one}/bin/node`]])),
+  Node: [process.execPath],
   Bun: [`${tools}/.bin/bun`, '--no-install'],
   // Not the launcher in .bin, whose child would survive a kill.
   Deno: [`${tools}/deno/deno`, 'run', '-A'],
@@ -48,10 +47,6 @@ beforeAll(async () => {
   const [{ filename }] = JSON.parse((await run(pack, ROOT)).stdout);
   await install(app, { cellardb: `file:../${filename}` });
   await install(path.dirname(tools), TOOLS);
-  for (const version of NODES) {
-    const from = ['--override-channels', '--channel', 'conda-forge', `nodejs=${version}`];
-    await run(['micromamba', 'create', '-qy', '--prefix', `${top}/node${version}`, ...from]);
-  }
   for (const name of ['./program.mjs', './peer.mjs']) {
     cpSync(path.join(import.meta.dirname, name), path.join(app, name));
   }

@@ -36,7 +36,7 @@ trap 'exit 143' TERM HUP
 if [ -z "${WINDOWS_NODE:-}" ]; then
   require micromamba 'install it, or set WINDOWS_NODE to the path of a node.exe'
   micromamba create --yes --quiet --prefix "$scratch/node" --platform win-64 \
-    --override-channels --channel conda-forge nodejs=20.20.0
+    --override-channels --channel conda-forge nodejs=26.10.0
   WINDOWS_NODE=$scratch/node/node.exe
 fi
 

@@ -37,7 +37,7 @@ await build({
   platform: 'node',
   external: /^[a-z]|^@(?!oxc-project)/,
   logLevel: 'silent',
-  transform: { target: 'node20' },
+  transform: { target: 'node26' },
   output: { file: bundle, format: 'cjs', codeSplitting: false },
 });
 const { TARGETS } = createRequire(import.meta.url)(bundle);

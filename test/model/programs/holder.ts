@@ -37,7 +37,7 @@ export function holderProcess(libraryUrl: string, execArgv = process.execArgv): 
   let running: { child: ChildProcess; exit: Promise<unknown> } | null = null;
   const ask = async (...request: unknown[]) => {
     if (running === null) {
-      // Node 20 parses these certificates at each start.
+      // Node parses these certificates at each start.
       const options = { execArgv, env: { ...process.env, NODE_EXTRA_CA_CERTS: '' } };
       const child = fork(new URL('holder_main.js', import.meta.url), [libraryUrl], options);
       running = { child, exit: once(child, 'exit') };

@@ -1,5 +1,5 @@
 /** `declareTable` and `page` behave alike on every backend. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { codecs, connect, declareTable, orderedKey, startServer } from '../../../src/index.ts';
 import { BACKENDS, HBASE_URL, dropAll, uniqueName } from '../../support/backends.ts';
@@ -86,7 +86,7 @@ describe.each(BACKENDS)('$name', ({ open }) => {
       },
       { requiredKeys: [] },
     );
-    for (const [range, limit] of fc.sample(fc.tuple(ranges, fc.integer({ min: 2, max: 7 })), {
+    for (const [range, limit] of await fc.sample(fc.tuple(ranges, fc.integer({ min: 2, max: 7 })), {
       numRuns: 40,
       seed: 1,
     })) {

@@ -1,6 +1,6 @@
 /** `where`, `select`, required fields, defaults, maps and `history` behave alike on every backend. */
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   codecs,
@@ -121,12 +121,14 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
       });
       const stored = new Map();
       for (const round of [0, 1]) {
-        const puts = fc.sample(records, { numRuns: 40, seed: SEED + round }).map((values, id) => {
-          const row = `r${10 + id}`;
-          const old = stored.get(row) ?? { ...defaults, m: {}, tags: {} };
-          stored.set(row, { ...old, ...values, id, m: { ...old.m, ...values.m } });
-          return { put: row, values: { ...values, id } };
-        });
+        const puts = (await fc.sample(records, { numRuns: 40, seed: SEED + round })).map(
+          (values, id) => {
+            const row = `r${10 + id}`;
+            const old = stored.get(row) ?? { ...defaults, m: {}, tags: {} };
+            stored.set(row, { ...old, ...values, id, m: { ...old.m, ...values.m } });
+            return { put: row, values: { ...values, id } };
+          },
+        );
         await table.batch(puts, { throwOnError: true });
         if (round === 0) await db.admin.flush(table.raw.name);
       }
@@ -153,7 +155,7 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
         limit: fc.integer({ min: 1, max: 45 }),
         isReversed: fc.boolean(),
       });
-      for (const { conditions, select, limit, isReversed } of fc.sample(queries, {
+      for (const { conditions, select, limit, isReversed } of await fc.sample(queries, {
         numRuns: QUERIES,
         seed: SEED,
       })) {

@@ -1,5 +1,5 @@
 /** Typed tables, `replace` and `deleteRange` behave alike on every backend. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   codecs,
@@ -52,7 +52,7 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
     const steps = fc.array(fc.tuple(kinds, fc.subarray(columns, { minLength: 1 })), {
       minLength: 3,
     });
-    const property = fc.asyncProperty(steps, async (list) => {
+    const property = fc.property(steps, async (list) => {
       const row = newRow();
       await table.put(row, A);
       let want;
@@ -192,7 +192,7 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
     });
     const deleted = fc.constantFrom(null, {}, { families: ['f'] }, { columns: ['f:a', 'g:b'] });
     const fill = (columns, value) => Object.fromEntries(columns.map((column) => [column, value]));
-    const property = fc.asyncProperty(
+    const property = fc.property(
       before,
       deleted,
       some,

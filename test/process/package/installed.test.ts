@@ -17,7 +17,7 @@ const TOOLS = {
   'jest-environment-jsdom': '30.5.2',
   jsdom: '26.1.0',
   publint: '0.3.25',
-  vitest: '4.1.12',
+  vitest: '5.1.2',
 };
 const TIMEOUT_MS = 280_000;
 

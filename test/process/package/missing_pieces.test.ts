@@ -5,8 +5,6 @@ import { expect, test } from 'vitest';
 import { ROOT } from '../../support/pages.ts';
 import { scratchFolder } from '../../support/processes.ts';
 
-/** Makes later versions of Node use the WebAssembly codec too. */
-const NO_NATIVE_ZSTD = `delete require('zlib').zstdCompressSync`;
 const ROWS = 30;
 
 /** Returns a folder with a copy of the package. */
@@ -99,9 +97,9 @@ test('a folder is locked where links are refused, as on Android', () => {
   expect(run(scratchFolder(), body, { before, from: ROOT }).result).toBe(true);
 });
 
-test('Snappy is read without WebAssembly', () => {
+test.each(['SNAPPY', 'ZSTD'])('%s is read without WebAssembly', (codec) => {
   const before = 'delete globalThis.WebAssembly';
-  const body = `await fill('SNAPPY'); await db.admin.flush('SNAPPY'); return count('SNAPPY')`;
+  const body = `await fill('${codec}'); await db.admin.flush('${codec}'); return count('${codec}')`;
   expect(run(deploy(), body, { before })).toEqual({ result: ROWS, warnings: [] });
 });
 
@@ -115,20 +113,10 @@ test('without the LZ4 codec, its tables are still read and written', () => {
   });
 });
 
-test('without the ZSTD codec, only reads of its files fail, and no write is lost', () => {
-  const folder = deploy();
-  expect(run(folder, `await fill('ZSTD')`).warnings).toEqual([]);
-  rmSync(`${folder}/dist/bundle/zstd.cjs`);
-  // A worker would have its own zlib.
-  rmSync(`${folder}/dist/io`, { recursive: true });
-  const body = `for (const prefix of 'stuvw') await fill('ZSTD', prefix);
-    await fill('NONE');
-    const counts = [await count('NONE'), await count('ZSTD')];
-    await db.table('ZSTD').put('unflushed', { 'f:q': value });
-    return counts`;
-  const missing = expect.stringContaining('cannot load the ZSTD codec');
-  const { result, warnings } = run(folder, body, { before: NO_NATIVE_ZSTD });
-  expect(result).toEqual([ROWS, missing]);
-  expect(warnings).toContainEqual(missing);
-  expect(run(folder, `return count('ZSTD')`, { from: ROOT }).result).toBe(6 * ROWS + 1);
+test('an older Node is refused when the package loads', () => {
+  const program = `Object.defineProperty(process.versions, 'node', { value: '24.16.0' });
+    require(${JSON.stringify(ROOT)})`;
+  const { status, stderr } = spawnSync(process.execPath, ['-e', program], { encoding: 'utf8' });
+  expect(status).toBe(1);
+  expect(stderr).toContain('install Node 26 or newer');
 });

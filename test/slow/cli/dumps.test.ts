@@ -1,6 +1,6 @@
 /** `scan` as CSV and JSON lines, on values of any bytes, from the memstore, from files and in parts. */
 import { parse } from 'csv-parse/sync';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { unescapedBytes } from '../../../src/base/cell/index.ts';
 import {
@@ -128,9 +128,9 @@ test.each([
   expect(status === 0 ? ran.stdout : ran.stderr).toContain('f:late');
 });
 
-test('a date has the text that JavaScript gives it', () => {
+test('a date has the text that JavaScript gives it', async () => {
   const times = fc.oneof(fc.integer({ min: -7e13, max: 3e14 }), fc.double());
-  fc.assert(
+  await fc.assert(
     fc.property(times, (ms) => isoText(ms) === new Date(ms).toJSON()),
     { numRuns: 5000 },
   );

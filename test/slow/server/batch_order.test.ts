@@ -1,5 +1,5 @@
 /** A batch keeps the order of a row's puts when one of them waits for the next millisecond. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { connect, realEnv, startServer } from '../../../src/index.ts';
 
@@ -23,7 +23,7 @@ test.for([{ native: true }, { native: false }])('with %o', async (options) => {
   await db.admin.createTable({ name: 't', families: ['one', { name: 'many', VERSIONS: 3 }] });
   const table = db.table('t');
 
-  const property = fc.asyncProperty(puts, fc.nat(12), async (batch, movesAt) => {
+  const property = fc.property(puts, fc.nat(12), async (batch, movesAt) => {
     ms += 2;
     const want = Object.fromEntries(ROWS.map((row) => [row, fill(COLUMNS, 'before')]));
     await table.batch(ROWS.map((put) => ({ put, values: want[put] })));

@@ -27,7 +27,7 @@ function transfer(bytes: Uint8Array): void {
   try {
     port1.postMessage(bytes, [bytes.buffer as ArrayBuffer]);
   } catch (error) {
-    // From Node 21 on, memory that must not move is refused rather than copied.
+    // Memory that must not move is refused rather than copied.
     expect((error as Error).name).toBe('DataCloneError');
   } finally {
     port1.close();

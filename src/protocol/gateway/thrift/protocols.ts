@@ -1,6 +1,6 @@
 /**
  * What Thrift's binary and compact protocols share. The `thrift` package serves only as the tests'
- * client: from 0.23 on it requires an ES module, which Jest and Node 22.0 to 22.11 cannot load.
+ * client: from 0.23 on it requires an ES module, which Jest cannot load.
  */
 import { ApplicationError } from './errors.ts';
 import type { Input, Output } from './transports.ts';

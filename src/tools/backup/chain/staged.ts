@@ -1,6 +1,5 @@
 /** Finds the staged files of prepared transactions in a backup. */
 import type { FileRecord } from '../../../storage/manifest/index.ts';
-import { groupBy } from '../common/group_by.ts';
 import type { BackedFile, Backup, BackupPart } from './format.ts';
 
 /** A transaction's staged file, with the backup that holds it and its manifest record. */
@@ -19,5 +18,5 @@ export function stagedIn(backup: Backup, { files }: BackupPart): Map<bigint, Sta
     .flatMap((file) => file.records.map((backed) => ({ ...backed, backup, file })))
     .filter(({ role, txnId }) => role === 'staged' && txnId !== undefined)
     .sort((a, b) => a.record.id - b.record.id);
-  return groupBy(staged, ({ txnId }) => txnId!);
+  return Map.groupBy(staged, ({ txnId }) => txnId!);
 }

@@ -7,7 +7,6 @@
  * (marks.ts). Otherwise the two have diverged. A line is a timeline and all that it continues.
  */
 import type { Ancestor, Backup } from './format.ts';
-import { groupBy } from '../common/group_by.ts';
 
 /** The current mark of each timeline that has one. */
 export type Marks = ReadonlyMap<string, string>;
@@ -30,7 +29,7 @@ export class Timelines {
   /** `backups` are in the order of their TSOs. */
   constructor(backups: readonly Backup[], marks: Marks) {
     this.#marks = marks;
-    this.#backups = groupBy(backups, timelineOf);
+    this.#backups = Map.groupBy(backups, timelineOf);
   }
 
   backupsOf(timeline: string): readonly Backup[] {

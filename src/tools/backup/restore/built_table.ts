@@ -18,7 +18,6 @@ import { syncFolders } from '../common/checked_file.ts';
 import { type Work, sideBySide } from '../../work/index.ts';
 import { drainerOf, firstOfKeys, openCells } from '../common/cell_files.ts';
 import type { OpenedCells } from '../common/cell_files.ts';
-import { groupBy } from '../common/group_by.ts';
 import { parentOf } from '../../../io/index.ts';
 
 /** A file's record without the fields that placing the table assigns. */
@@ -154,7 +153,7 @@ export class BuiltTable {
   /** Merges the chosen files of each region and family, and keeps the cells that pass a test. */
   async #rewrite(isChosen: (file: BuiltFile) => boolean, newTest: () => CellTest): Promise<void> {
     const chosen = this.files.filter(isChosen);
-    const groups = groupBy(chosen, ({ region, family }) => `${region}/${family}`);
+    const groups = Map.groupBy(chosen, ({ region, family }) => `${region}/${family}`);
     for (const group of groups.values()) {
       const { region, family } = group[0]!;
       const { source, hasTags, close } = await this.#open(group);

@@ -9,7 +9,6 @@ import { within } from '../../../io/index.ts';
 import { RewriteControl, mayJudge, rewriteJob } from '../../../storage/region/index.ts';
 import type { DropRule, RewriteInput, RewriteOutput } from '../../../storage/region/index.ts';
 import { type Work, sideBySide } from '../../work/index.ts';
-import { groupBy } from '../common/group_by.ts';
 import type { BuiltFile, BuiltTable, TableBuilder } from './built_table.ts';
 import type { FamilyTarget } from './restore_transactions.ts';
 
@@ -37,7 +36,7 @@ export async function repeatDrops(
   drops: readonly Drop[],
   parallel: number,
 ): Promise<void> {
-  const redos = [...groupBy(drops, ({ target }) => target)].flatMap(([target, ofFamily]) =>
+  const redos = [...Map.groupBy(drops, ({ target }) => target)].flatMap(([target, ofFamily]) =>
     planRedos(
       target,
       ofFamily.map(({ rule }) => rule),
@@ -51,7 +50,7 @@ export async function repeatDrops(
 
 function planRedos({ table, family }: FamilyTarget, all: readonly DropRule[]): Redo[] {
   const ofFamily = table.files.filter((file) => file.family === family);
-  return [...groupBy(ofFamily, ({ region }) => region)].flatMap(([region, ofRegion]) => {
+  return [...Map.groupBy(ofFamily, ({ region }) => region)].flatMap(([region, ofRegion]) => {
     const rows = table.rowsOf(region);
     const reads = (rule: DropRule, { facts }: BuiltFile): boolean =>
       mayJudge(rule, facts.reference ?? rows, [facts.minWriteNumber, facts.maxWriteNumber]);

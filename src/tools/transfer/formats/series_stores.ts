@@ -2,7 +2,6 @@
 import { dirname } from 'node:path';
 import { shellWord } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
-import { groupBy } from '../../backup/common/group_by.ts';
 import { nullIfUnreadable, readExportManifest } from './export_manifest.ts';
 import { chainName, isSeriesEntry, readSeries } from './export_series.ts';
 import type { ChainExport, Series, SeriesEntry } from './export_series.ts';
@@ -46,7 +45,7 @@ export async function findOtherStores(env: Env, dir: string): Promise<OtherStore
     ? await readExportManifest(env, dir).catch(nullIfUnreadable)
     : ends.at(-1)?.manifest;
   if (!own) return [];
-  return [...groupBy(ends, ({ manifest }) => manifest.storeId ?? '')]
+  return [...Map.groupBy(ends, ({ manifest }) => manifest.storeId ?? '')]
     .filter(([storeId]) => storeId !== '' && storeId !== own.storeId)
     .map(([storeId, chains]) => ({
       storeId,

@@ -47,7 +47,6 @@ import { isVacant } from '../../backup/common/store_place.ts';
 import { Work } from '../../work/index.ts';
 import type { WorkOptions } from '../../work/index.ts';
 import { Timelines, linesText } from '../../backup/chain/timelines.ts';
-import { groupBy } from '../../backup/common/group_by.ts';
 import { firstOfKeys } from '../../backup/common/cell_files.ts';
 
 const BATCH_CELLS = 2000;
@@ -141,7 +140,7 @@ function requireWhole(set: BackupSet): void {
   const [broken] = set.broken;
   if (broken !== undefined)
     throw new BackupException(`backup ${broken.id} in ${set.dir} is damaged: ${broken.what}`);
-  const stores = [...groupBy(set.backups, ({ storeId }) => storeId).values()];
+  const stores = [...Map.groupBy(set.backups, ({ storeId }) => storeId).values()];
   const copies = stores.flatMap((backups) => new Timelines(backups, new Map()).lines());
   if (copies.length > 1) {
     throw new BackupException(

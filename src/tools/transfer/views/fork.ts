@@ -6,7 +6,6 @@ import type { Logger, RegionServer } from '../../../core/engine/index.ts';
 import { IoException } from '../../../io/index.ts';
 import { requireWholeLedger } from '../../../core/txn/index.ts';
 import { sealedOf } from '../../backup/chain/format.ts';
-import { groupBy } from '../../backup/common/group_by.ts';
 import { requireFolder } from '../../backup/common/errors.ts';
 import { makeVacant } from '../../backup/common/store_place.ts';
 import { restoreNew } from '../../backup/restore/restore.ts';
@@ -50,7 +49,7 @@ export async function forkStore(
     { owner: 'fork', tables: wanted },
     async ({ part, records }) => {
       // The checkpoint is restored as a backup whose files lie in the data folder.
-      const backed = [...groupBy(records, ({ record }) => record.path)].map(([path, of]) => ({
+      const backed = [...Map.groupBy(records, ({ record }) => record.path)].map(([path, of]) => ({
         path,
         sizeBytes: of[0]!.record.sizeBytes,
         crc32: '',

@@ -1,5 +1,5 @@
 /** A typed table converts usual values in place. The codecs themselves say what must come out. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { codecs, open, typedTable } from '../../../../src/index.ts';
 
@@ -51,7 +51,7 @@ test.each(Object.entries(COLUMNS))(
       .map((one) => Buffer.from(one));
     let rows = 0;
     await fc.assert(
-      fc.asyncProperty(values, stored, async (value, bytes) => {
+      fc.property(values, stored, async (value, bytes) => {
         const [a, b] = [`${rows++}`, `${rows++}`];
         const write = () =>
           typed
@@ -118,7 +118,7 @@ test('a record is stored as a plain put of its encoded values is, or refused as 
     );
   let rows = 1000;
   await fc.assert(
-    fc.asyncProperty(records, async (record) => {
+    fc.property(records, async (record) => {
       const [a, b] = [`${rows++}`, `${rows++}`];
       const values = Object.keys(record).map((name) => [name, codecOf[name].encode(record[name])]);
       values.sort(([x], [y]) => (x < y ? -1 : 1));

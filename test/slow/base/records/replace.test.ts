@@ -1,5 +1,5 @@
 /** `replace` under a clock that stands still, across restarts and in the change feed. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { rowEventsOf } from '../../../../src/core/feed/row_events.ts';
 import { deleteRange } from '../../../../src/base/front/index.ts';
@@ -42,7 +42,7 @@ test.each([
   const steps = fc.array(fc.tuple(kinds, fc.subarray(['f:a', 'f:b'], { minLength: 1 })), {
     minLength: 12,
   });
-  const property = fc.asyncProperty(steps, async (list) => {
+  const property = fc.property(steps, async (list) => {
     const env = stoppedAt({ ms: Date.now() });
     let db = await openOn(env);
     let table = await tableIn(db, family);

@@ -1,5 +1,5 @@
 /** `cellar load` into a typed table, with and without --typed. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { codecs, declareTable, open, orderedKey } from '../../../../src/index.ts';
 import { CliHarness, words } from '../../../support/cli.ts';
@@ -66,7 +66,7 @@ test.each([
     fc.oneof(PART_VALUES.text, fc.constantFrom('\\x41', 'a;=b')),
     PART_VALUES.date,
   );
-  const rows = fc.sample(fc.record({ put, values }), { numRuns: 150, seed: 1 });
+  const rows = await fc.sample(fc.record({ put, values }), { numRuns: 150, seed: 1 });
   const { cli, load, records } = await store(orderedKey('text', 'date desc'), rows);
   const { stdout } = await cli.run(words(`scan source ${format}`));
   expect(await load(stdout)).toMatchObject({ status: 0, stderr: '' });

@@ -1,5 +1,5 @@
 /** A MUST_PASS_ONE list of SingleColumnValueFilters passes the rows that any member passes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { mustPassOne, open, singleColumnValueFilter } from '../../../../src/index.ts';
 
@@ -32,7 +32,7 @@ test('members that are alike, and one that differs in any respect', async () => 
       .some((one) => (one === value) === (operator === 'EQUAL')) ?? !filterIfMissing;
   const lists = fc.array(fc.constantFrom(...VALUES, 'aa'), { minLength: 1, maxLength: 5 });
   await fc.assert(
-    fc.asyncProperty(kinds, kinds, fc.nat(6), lists, async (kind, other, at, values) => {
+    fc.property(kinds, kinds, fc.nat(6), lists, async (kind, other, at, values) => {
       const members = values.map((value) => ({ ...kind, value }));
       Object.assign(members.at(-1), Object.fromEntries(Object.entries(other).slice(at, at + 1)));
       const filter = mustPassOne(

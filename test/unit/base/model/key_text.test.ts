@@ -1,14 +1,14 @@
 /** The text of a key of several parts. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KeyText, orderedKey } from '../../../../src/base/model/index.ts';
 import { PARTS, valuesOf } from '../../../support/key_parts.ts';
 
-test.each(PARTS)('a key with a part of type %s can be typed back', (part) => {
+test.each(PARTS)('a key with a part of type %s can be typed back', async (part) => {
   const key = orderedKey('text', part);
   const text = new KeyText(key.parts);
-  fc.assert(
-    fc.property(fc.string(), valuesOf(part), (...values) => {
+  await fc.assert(
+    fc.property(fc.tuple(fc.string(), valuesOf(part)), (values) => {
       const shown = text.show(key.encode(values));
       expect(shown).not.toMatch(/\p{C}/u);
       expect(Buffer.from(text.parse(shown, 'row'))).toEqual(key.encode(values));

@@ -1,5 +1,5 @@
 /** Keys sort as their parts do. The cluster suite compares their bytes with HBase's class. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { orderedKey } from '../../../../src/index.ts';
 import { PARTS, valuesOf } from '../../../support/key_parts.ts';
@@ -11,7 +11,7 @@ function compare(a, b) {
   return a < b ? -1 : a > b ? 1 : Number(Number.isNaN(a)) - Number(Number.isNaN(b));
 }
 
-test.each(PARTS)('%s sorts and comes back', (part) => {
+test.each(PARTS)('%s sorts and comes back', async (part) => {
   const parts = part === 'bytes' ? ['text', part] : [part, 'int desc'];
   const key = orderedKey(...parts);
   const keys = fc.tuple(...parts.map(valuesOf));
@@ -22,7 +22,7 @@ test.each(PARTS)('%s sorts and comes back', (part) => {
     expect(key.decode(row)).toEqual(a);
     expect(row.indexOf(key.prefix([b[0]])) === 0).toBe(orders[0] === 0);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('wrong parts and foreign rows are refused', () => {

@@ -1,7 +1,7 @@
 /** Codecs refuse what they would lose or misread. */
 import { isDeepStrictEqual, types } from 'node:util';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import msgpack from 'msgpack-lite';
 import { expect, test } from 'vitest';
 import { codecs, open, typedTable } from '../../../../src/index.ts';
@@ -53,7 +53,7 @@ function asStored(name, value) {
 
 test.each([...SCALARS, 'json', 'msgpack'])(
   '%s returns what it was given, or refuses it',
-  (name) => {
+  async (name) => {
     const anything = fc.anything({
       key: fc.constantFrom('a', 'name', 'constructor', '__proto__', '\ud83d', '-0'),
       values: [
@@ -87,19 +87,19 @@ test.each([...SCALARS, 'json', 'msgpack'])(
       if (name === 'int') return codec.decode(bytes) === value;
       return isDeepStrictEqual(codec.decode(bytes), asStored(name, value));
     });
-    fc.assert(property, { numRuns: 700, seed: 1 });
+    await fc.assert(property, { numRuns: 700, seed: 1 });
     expect(kept).toBeGreaterThan(0);
   },
 );
 
-test('what the libraries keep is accepted, and has their bytes', () => {
+test('what the libraries keep is accepted, and has their bytes', async () => {
   const property = fc.property(fc.json({ stringUnit: 'binary' }), (text) => {
     const value = JSON.parse(text);
     expect(String(codecs.json().encode(value))).toBe(JSON.stringify(value));
     fc.pre(isDeepStrictEqual(msgpack.decode(msgpack.encode(value)), value));
     return msgpack.encode(value).equals(codecs.msgpack().encode(value));
   });
-  fc.assert(property);
+  await fc.assert(property);
   expect(String(roundTrip(codecs.msgpack(), new TypeError('x')))).toBe('TypeError: x');
   const builtIns = [/a/i, Buffer.alloc(9000), Int16Array.of(1, 2).subarray(1)];
   expect(roundTrip(codecs.msgpack(), builtIns)).toEqual(builtIns);

@@ -1,5 +1,5 @@
 /** The codec of administrative messages against protobufjs, on generated messages of every method. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { expect, test } from 'vitest';
 import * as codec from '../../../../src/protocol/wire/admin/codec.ts';
@@ -65,7 +65,7 @@ const STRAY = fc.constantFrom('', ...STRAYS).map((hex) => Buffer.from(hex, 'hex'
 // protobufjs refuses a group in a message without fields.
 test.each([...CODECS].filter(([name]) => name !== 'Empty'))(
   '%s is written and read as by protobufjs',
-  (name, [encode, decode]) => {
+  async (name, [encode, decode]) => {
     const type = root.lookupType(name);
     const expected = (bytes) => type.toObject(type.decode(bytes), { longs: String, arrays: true });
     const message = arbitraryOf(name);
@@ -78,6 +78,6 @@ test.each([...CODECS].filter(([name]) => name !== 'Empty'))(
         expect(outcomeOf(() => decode(input))).toEqual(outcomeOf(() => expected(input)));
       }
     });
-    fc.assert(property, { numRuns: 20 });
+    await fc.assert(property, { numRuns: 20 });
   },
 );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CorruptionException } from '../../../../src/io/index.ts';
 import { decodeEdits } from '../../../../src/storage/manifest/index.ts';
@@ -17,9 +17,9 @@ const value = fc.letrec<{ node: unknown }>((tie) => ({
   node: fc.oneof({ maxDepth: 4 }, leaf, fc.array(tie('node'), { maxLength: 20 })),
 })).node;
 
-test('a value comes back, and shares no memory with its payload', () => {
+test('a value comes back, and shares no memory with its payload', async () => {
   const packer = new Packer();
-  fc.assert(
+  await fc.assert(
     fc.property(value, (given) => {
       const payload = packer.encode(given);
       const decoded = packer.decode(payload);

@@ -2,7 +2,7 @@
  * HBase's choice of files (RatioBasedCompactionPolicy) and its off-peak hours (OffPeakHours), against the rules written down
  * anew: brute force over all runs of files for the ratio, a table for the hours.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   COMPACTION_RULES,
@@ -34,9 +34,9 @@ describe('the choice of files', () => {
     });
   });
 
-  test('the first file taken is in proportion, and none before it is', () => {
+  test('the first file taken is in proportion, and none before it is', async () => {
     const sizes = fc.array(fc.integer({ min: 1, max: 5000 }), { maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, fc.constantFrom(1.2, 5), (mib, ratio) => {
         const rules = { ...COMPACTION_RULES, ratio };
         const chosen = selectCompaction(filesOf(...mib), rules, false);

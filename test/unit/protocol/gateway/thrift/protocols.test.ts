@@ -1,5 +1,5 @@
 /** Cellar reads and writes the bytes that Apache's `thrift` package writes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PROTOCOLS } from '../../../../../src/protocol/gateway/thrift/index.ts';
 import * as types from '../../../../../src/protocol/gateway/thrift/protocols.ts';
@@ -62,7 +62,7 @@ function copy(reader: types.Reader, writer: types.Writer, type: number): unknown
   return struct;
 }
 
-test.each(['binary', 'compact'] as const)('%s', (protocol) => {
+test.each(['binary', 'compact'] as const)('%s', async (protocol) => {
   const { Reader, Writer } = PROTOCOLS[protocol];
   const check = (args: unknown[]) => {
     const bytes = encodeCall({ protocol, isFramed: false }, 'get', args);
@@ -76,5 +76,5 @@ test.each(['binary', 'compact'] as const)('%s', (protocol) => {
     skipper.skip(types.T_STRUCT);
     expect(skipper.trans.at).toBe(bytes.length);
   };
-  fc.assert(fc.property(fc.array(value), check), { numRuns: 200, seed: 1 });
+  await fc.assert(fc.property(fc.array(value), check), { numRuns: 200, seed: 1 });
 });

@@ -1,5 +1,5 @@
 /** Requests are found in any division of their bytes, in linear time, and bad bytes are refused. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { ApplicationError } from '../../../../../src/protocol/gateway/thrift/errors.ts';
 import {
@@ -54,7 +54,7 @@ describe.each(FORMATS)('$protocol, framed $isFramed', (format) => {
     expect(() => split(start, 40, splitterOf(1000))).toThrow('the limit is 1000');
   });
 
-  test('damaged bytes throw only the protocol error', () => {
+  test('damaged bytes throw only the protocol error', async () => {
     const damage = fc.array(fc.tuple(fc.nat(call.length - 1), fc.nat(255)), { maxLength: 4 });
     const property = fc.property(damage, (changes) => {
       const bytes = Buffer.from(call);
@@ -65,7 +65,7 @@ describe.each(FORMATS)('$protocol, framed $isFramed', (format) => {
         return error instanceof ApplicationError;
       }
     });
-    fc.assert(property, { seed: 1, numRuns: 200 });
+    await fc.assert(property, { seed: 1, numRuns: 200 });
   });
 });
 
