@@ -20,6 +20,7 @@ import { writerWith } from '../targets/command_roles.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf, parseCount } from '../options/arguments.ts';
+import { SOURCE } from '../../tools/work/index.ts';
 import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { parsePairs } from './export.ts';
@@ -276,7 +277,7 @@ async function replayOut(
   try {
     return await guarded(context, progress, () =>
       withLogSource(env, src, null, (source) =>
-        replayToHFiles(source, env, hfiles, { ...options, ...progress.options }),
+        replayToHFiles(source, env, hfiles, { ...options, ...progress.options, [SOURCE]: src }),
       ),
     );
   } catch (error) {

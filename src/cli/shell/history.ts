@@ -24,7 +24,7 @@ export async function readHistory(fs: FileSystem, path: string): Promise<string[
     .reverse();
 }
 
-/** Replaces the file in one step. Throws what the file system throws. */
+/** Replaces the file in one step, by one that only its owner may read. Throws what the file system throws. */
 export async function writeHistory(
   fs: FileSystem,
   path: string,
@@ -33,7 +33,7 @@ export async function writeHistory(
   const text = [...lines].slice(0, HISTORY_MAX).reverse().join('\n');
   const temporary = `${path}.new`;
   await fs.remove(temporary);
-  const handle = await fs.open(temporary, 'create');
+  const handle = await fs.open(temporary, 'create', true);
   try {
     await handle.write(Buffer.from(`${text}\n`, 'utf8'), 0);
   } finally {

@@ -1,6 +1,6 @@
 /** Runs a task on any target: in this process, or on the server through its task route. */
 import { plainOf, richOf } from '../../base/codec/index.ts';
-import { InterruptedIOException } from '../../tools/work/index.ts';
+import { InterruptedIOException, SOURCE } from '../../tools/work/index.ts';
 import type { WorkFigures } from '../../tools/work/index.ts';
 import { SnapshotTooOld } from '../../base/model/index.ts';
 import { OWN_PEER, ReadOnlyException, onAbort } from '../../io/index.ts';
@@ -51,9 +51,11 @@ export function runOrAsk<T extends Task>(
     const progress = task.task === 'read' ? quietProgress(context) : workProgress(context, verb);
     const items = onItem === undefined ? {} : { onItem: (item: Item) => onItem(item, progress) };
     const place = { target, turn, isByFolder: flags.server === undefined };
+    const source = task.task === 'export' &&
+      place.isByFolder && { [SOURCE]: context.dataFolder(flags) };
     const runTurn = (): Promise<unknown> =>
       turn.run(progress.isStopped, (isStopped) =>
-        runOn(place, task, { ...progress.options, ...items, isStopped }, context),
+        runOn(place, task, { ...progress.options, ...items, ...source, isStopped }, context),
       );
     const isOfHolder = place.isByFolder && target.kind !== 'folder';
     const done = guarded(context, progress, () =>

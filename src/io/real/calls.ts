@@ -85,7 +85,9 @@ export class FileCalls {
     return this.mayBlock(path) ? this.block(() => realPathSync(path)) : realPath(path);
   }
 
-  mkdir(path: string): Promise<void> {
-    return this.mayBlock(path) ? this.block(() => mkdirSync(path)) : promises.mkdir(path);
+  mkdir(path: string, mode?: number): Promise<void> {
+    return this.mayBlock(path)
+      ? this.block(() => mkdirSync(path, mode))
+      : promises.mkdir(path, mode);
   }
 }

@@ -4,11 +4,13 @@
  * and close does not reach.
  */
 import { constants, fsync, openSync, promises } from 'node:fs';
+import type { Stats } from 'node:fs';
 import path from 'node:path';
 import type {
   FileHandle,
   FileStat,
   FileSystem,
+  FolderAccess,
   FolderLock,
   LockHolder,
   LockNote,
@@ -26,6 +28,7 @@ import type { Fence } from '../lock/held_lock.ts';
 import { lockRealFolder, lockRealFolderToRead, realLockHolder } from '../lock/take.ts';
 import {
   fileModeIn,
+  folderModeFor,
   giveFile,
   giveFolder,
   heirOf,
@@ -74,24 +77,33 @@ async function guard<T>(
  * Makes a folder and its parents. Not by the recursive `mkdir` of Node: that never ends where the system says ENOENT below
  * a parent that exists, as under /proc.
  */
-async function ensureFolder(calls: FileCalls, folder: string): Promise<void> {
-  if (await isMade(calls, folder)) return;
+async function ensureFolder(
+  calls: FileCalls,
+  folder: string,
+  access?: FolderAccess,
+): Promise<void> {
+  if (await isMade(calls, folder, access)) return;
   const parent = path.dirname(folder);
+  // In `new/.`, the parent is the folder itself.
+  if (parent !== folder && path.basename(folder) === '.')
+    return ensureFolder(calls, parent, access);
   if (parent !== folder) await ensureFolder(calls, parent);
-  await makeFolder(calls, folder).catch(async (error: unknown) => {
+  await makeFolder(calls, folder, access).catch(async (error: unknown) => {
     // Somebody else may have been quicker.
-    if (!(await isMade(calls, folder))) throw error;
+    if (!(await isMade(calls, folder, access))) throw error;
   });
 }
 
-async function makeFolder(calls: FileCalls, folder: string): Promise<void> {
-  if (!makeFolderForHeir(folder)) await calls.mkdir(folder);
+async function makeFolder(calls: FileCalls, folder: string, access?: FolderAccess): Promise<void> {
+  const statOf = (of: string): Promise<Stats | undefined> => calls.stat(of).catch(() => undefined);
+  const mode = access && (await folderModeFor(folder, access, statOf));
+  if (!makeFolderForHeir(folder, mode)) await calls.mkdir(folder, mode);
 }
 
 /** Whether the folder is there or could be made at once; false if its parent is missing. */
-async function isMade(calls: FileCalls, folder: string): Promise<boolean> {
+async function isMade(calls: FileCalls, folder: string, access?: FolderAccess): Promise<boolean> {
   try {
-    await makeFolder(calls, folder);
+    await makeFolder(calls, folder, access);
     return true;
   } catch (error) {
     const code = systemCode(error);
@@ -105,9 +117,16 @@ async function isMade(calls: FileCalls, folder: string): Promise<boolean> {
 }
 
 /** Returns the descriptor of a file to write. A new one gets the mode and owner of its place. */
-async function openToWrite(calls: FileCalls, file: string, kind: OpenMode): Promise<number> {
+async function openToWrite(
+  calls: FileCalls,
+  file: string,
+  kind: OpenMode,
+  isPrivate: boolean,
+): Promise<number> {
   // The open reports what is wrong with the folder.
-  const mode = fileModeIn(await calls.stat(path.dirname(file)).catch(() => undefined));
+  const mode = isPrivate
+    ? 0o600
+    : fileModeIn(await calls.stat(path.dirname(file)).catch(() => undefined));
   const heir = heirOf(file);
   if (heir === null) return calls.open(file, OPEN_FLAGS[kind], mode);
   giveFolder(path.dirname(file));
@@ -198,13 +217,13 @@ export class RealFs implements FileSystem {
     return mountOf(path);
   }
 
-  open(path: string, mode: OpenMode): Promise<FileHandle> {
+  open(path: string, mode: OpenMode, isPrivate: boolean = false): Promise<FileHandle> {
     return guard(mode === 'create' ? 'create' : 'open', path, async () => {
       if (mode === 'read')
         return this.#pool.open(path, () => this.calls.open(path, OPEN_FLAGS[mode]));
       const fence = this.#fenceOf(path);
       fence?.check();
-      const fd = await this.#pool.retrying(() => openToWrite(this.calls, path, mode));
+      const fd = await this.#pool.retrying(() => openToWrite(this.calls, path, mode, isPrivate));
       return new RealFileHandle(path, fd, fence, this.calls);
     });
   }
@@ -245,8 +264,10 @@ export class RealFs implements FileSystem {
     });
   }
 
-  ensureFolder(path: string): Promise<void> {
-    return this.#change('make the folder', path, path, () => ensureFolder(this.calls, path));
+  ensureFolder(path: string, access?: FolderAccess): Promise<void> {
+    return this.#change('make the folder', path, path, () =>
+      ensureFolder(this.calls, path, access),
+    );
   }
 
   rename(from: string, to: string): Promise<void> {

@@ -10,7 +10,7 @@ import { fstatSync, lstatSync } from 'node:fs';
 import { mkdirSync, openSync, readdirSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
 import type { Stats } from 'node:fs';
 import * as path from 'node:path';
-import type { FileSystem } from '../env.ts';
+import type { FileSystem, FolderAccess } from '../env.ts';
 import { orNull } from './errors.ts';
 import { realPathSync } from './real_path.ts';
 
@@ -167,12 +167,12 @@ function heirOfFolder(folder: string, isNew: boolean): Heir | null {
  * Makes a folder and gives it away synchronously. Returns false, and does nothing, if it has no
  * heir. Throws the system's errors.
  */
-export function makeFolderForHeir(folder: string): boolean {
+export function makeFolderForHeir(folder: string, mode?: number): boolean {
   if (heirOfFolder(folder, true) === null) return false;
   // Throws for an absent parent, which another thread could make between the next call and the mkdir.
   statSync(path.dirname(folder));
   giveFolder(path.dirname(folder));
-  mkdirSync(folder);
+  mkdirSync(folder, mode);
   giveFolder(folder, true);
   return true;
 }
@@ -236,6 +236,25 @@ export function isForeignLink(from: string, to: string): boolean {
   const heir = heirOf(to);
   if (heir === null || heirOf(from)?.uid === heir.uid) return false;
   return (orNull(() => statSync(from).uid) ?? heir.uid) !== heir.uid;
+}
+
+/** Returns the mode of a new folder of data, from which the system takes the umask. */
+export async function folderModeFor(
+  folder: string,
+  { isStore = false, source }: FolderAccess,
+  statOf: (entry: string) => Promise<Stats | undefined>,
+): Promise<number> {
+  if (source === null) return 0o700;
+  const from = source === undefined ? undefined : await statOf(source);
+  if (from === undefined) return 0o770;
+  const parent = await statOf(path.dirname(folder));
+  const inherits = ((parent?.mode ?? 0) & SET_GROUP_ID) !== 0;
+  const usual = process.platform === 'linux' ? process.getegid!() : parent?.gid;
+  const gid = inherits ? parent!.gid : (heirOfFolder(folder, true)?.gid ?? usual);
+  // To the source, the members of another group are other users.
+  const others = from.mode & 0o007;
+  const group = gid === from.gid ? from.mode & 0o070 : others << 3;
+  return 0o700 | group | (isStore ? 0 : others);
 }
 
 /** Returns the mode of a new file in this folder, from which the system takes the umask. */

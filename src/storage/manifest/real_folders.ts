@@ -97,8 +97,8 @@ export class PinnedFolder {
       list: async (path) => fs.list(await at(path)),
       stat: async (path) => fs.stat(await at(path)),
       realPath: async (path) => fs.realPath(await at(path)),
-      ensureFolder: async (path) => {
-        await fs.ensureFolder(await at(path));
+      ensureFolder: async (path, access) => {
+        await fs.ensureFolder(await at(path), access);
         await at(path);
       },
       remove: async (path) => fs.remove(await at(path)),

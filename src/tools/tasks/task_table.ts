@@ -16,7 +16,7 @@ import { pinFolder } from '../../storage/manifest/index.ts';
 import { diffMoments, exportSnapshot, exportTables, forkStore } from '../transfer/index.ts';
 import { importTables, replayInto, replayToHFiles, withLogSource } from '../transfer/index.ts';
 import { TransactionManager } from '../../core/txn/index.ts';
-import { Work, scanBytes } from '../work/index.ts';
+import { SOURCE, Work, scanBytes } from '../work/index.ts';
 import { checkServer } from './check_task.ts';
 import { parseArchive, parseDiff, parseRead, parseTable, parseWith } from './parse.ts';
 import { parseAs, checkSnapshotName } from './parse.ts';
@@ -230,7 +230,7 @@ function replay(
   work: TaskWork,
   env: Env,
 ): Promise<TaskResults['replay']> {
-  const all = { ...options, ...work };
+  const all = { ...options, ...work, [SOURCE]: src };
   return withLogSource(env, src, connection.engine, (source) =>
     hfiles === undefined
       ? replayInto(source, connection, all)

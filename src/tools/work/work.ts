@@ -1,5 +1,5 @@
 /** Context of a long-running job: its `Env`, cancellation, rate limit and progress callback. */
-import type { Env } from '../../io/index.ts';
+import type { Env, FolderAccess } from '../../io/index.ts';
 import { InterruptedIOException, type WorkFigures } from '../../base/model/index.ts';
 
 /** The longest rest of work with a limit of bytes a second before it asks whether it is to end. */
@@ -21,6 +21,13 @@ export interface WorkOptions {
  */
 export const RESTS: unique symbol = Symbol('rests');
 
+/** The key of a further option: the folder that the work copies from, or null if there is none. */
+export const SOURCE: unique symbol = Symbol('source');
+
+export interface Sourced {
+  readonly [SOURCE]?: string | null;
+}
+
 export interface Rests {
   /** Returns a promise to await after a step, or null. */
   due(): Promise<void> | null;
@@ -30,7 +37,7 @@ export interface Rests {
 /** One run of long work. */
 export class Work {
   readonly env: Env;
-  readonly #options: WorkOptions & { readonly [RESTS]?: Rests };
+  readonly #options: WorkOptions & Sourced & { readonly [RESTS]?: Rests };
   readonly #isAwaited: () => boolean;
   readonly #startMs: number;
   readonly #buffers: Uint8Array[] = [];
@@ -61,6 +68,11 @@ export class Work {
 
   giveBuffer(buf: Uint8Array): void {
     this.#buffers.push(buf);
+  }
+
+  /** The access to a destination that the work creates. */
+  get access(): FolderAccess {
+    return { source: this.#options[SOURCE] ?? null };
   }
 
   /** 0 for no limit. */

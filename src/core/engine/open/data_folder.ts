@@ -48,7 +48,7 @@ export async function prepareFolder(env: Env, dir: string, mustExist: boolean): 
   if (hasManifest) return;
   await refuseManagedPlace(fs, dir, 'create a store in');
   await refuseBackupPlace(fs, dir);
-  await fs.ensureFolder(dir);
+  await fs.ensureFolder(dir, { isStore: true });
   await syncAncestors(fs, dir);
 }
 

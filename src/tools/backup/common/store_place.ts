@@ -11,7 +11,7 @@ import {
   parentOf,
   removeIfEmpty,
 } from '../../../io/index.ts';
-import type { Env } from '../../../io/index.ts';
+import type { Env, FolderAccess } from '../../../io/index.ts';
 import {
   BUILDING,
   BUILDING_MARKER,
@@ -74,13 +74,15 @@ async function withLock({ fs }: Env, dir: string, work: () => Promise<void>): Pr
 }
 
 /**
- * Has `build` make a store in the folder that it is given, and moves that to `place`. Throws
- * IoException, FolderLockedException, and IllegalArgumentException for a place within a store.
+ * Has `build` make a store in the folder that it is given, and moves that to `place`. A new folder
+ * is no more open than `source`. Throws IoException, FolderLockedException, and
+ * IllegalArgumentException for a place within a store.
  */
 export async function buildAside<T>(
   env: Env,
   place: string,
   build: (building: string) => Promise<T>,
+  source: string,
 ): Promise<T> {
   const { fs } = env;
   await refuseManagedPlace(fs, place, 'create a store in');
@@ -94,7 +96,8 @@ export async function buildAside<T>(
   keepStoreOwner(fs, dir);
   const removeParents = await newFoldersOf(env, parentOf(dir));
   try {
-    return await buildMarked(env, building, build, async (move) => {
+    const access = isThere ? undefined : { isStore: true, source };
+    return await buildMarked(env, building, access, build, async (move) => {
       if (!(await isVacant(env, dir))) throw new IoException(`${dir} is no longer empty`, dir);
       if (isThere) return withLock(env, dir, () => moveUp(env, building, dir, move));
       await removeIfEmpty(fs, dir);
@@ -116,19 +119,20 @@ export async function buildInside<T>(
 ): Promise<T> {
   const building = `${dir}/${BUILDING}`;
   await removeAbandoned(env, building);
-  return buildMarked(env, building, build, (move) => moveUp(env, building, dir, move));
+  return buildMarked(env, building, undefined, build, (move) => moveUp(env, building, dir, move));
 }
 
 /** Builds and installs the store, and removes it if either fails. */
 async function buildMarked<T>(
   env: Env,
   building: string,
+  access: FolderAccess | undefined,
   build: (building: string) => Promise<T>,
   install: (move: Move) => Promise<void>,
 ): Promise<T> {
   const { fs } = env;
   try {
-    await ensureDurableFolder(env, building);
+    await ensureDurableFolder(env, building, access);
     // Exclusive, so that of two concurrent builds only one goes on, and may remove files.
     await (await fs.open(`${building}/${BUILDING_MARKER}`, 'create')).close();
   } catch (error) {

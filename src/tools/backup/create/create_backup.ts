@@ -113,7 +113,7 @@ async function writeBackup(plan: Plan, scheduled: Scheduled | null): Promise<Bac
   const { engine, id, dest, draft, parent, known, work } = plan;
   const { env } = engine;
   const storage = storageOf(env, dest);
-  const removeFolders = await storage.prepare();
+  const removeFolders = await storage.prepare(engine.layout.dir);
   let published: Backup | null = null;
   let isPublishing = false;
   try {

@@ -62,7 +62,7 @@ export async function restoreIfMissing(
   const lease = (await canLease(env, dest)) ? new Lease(env, settings) : null;
   try {
     // Another process of a shared folder may get the lease, and then makes the store.
-    await lease?.acquire(opener.logger, async () => {
+    await lease?.acquire(dir, opener.logger, async () => {
       await onWait?.();
       return hasStore(env.fs, dir);
     });
@@ -91,7 +91,7 @@ async function restore(
   await refuseManagedPlace(fs, dir, 'create a store in');
   await refuseBackupPlace(fs, dir);
   await refuseParentOfStore(fs, dir);
-  await ensureDurableFolder(env, dir);
+  await ensureDurableFolder(env, dir, { isStore: true, source: dest });
   const lock = await fs.lockFolder(dir, note);
   try {
     if (await hasStore(env.fs, dir)) return;

@@ -95,7 +95,12 @@ export function restoreNew(
     withManager(engine, (manager) =>
       restoreInto({ engine, manager, isNew: true }, dest, choice, options),
     );
-  return build(env, dir, (building) => withStore(env, building, { ...options, isNew: true }, fill));
+  return build(
+    env,
+    dir,
+    (building) => withStore(env, building, { ...options, isNew: true }, fill),
+    dest,
+  );
 }
 
 /** As `restoreBackup`, into an open store that keeps serving. `manager` runs its transactions. */

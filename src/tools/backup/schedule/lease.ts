@@ -175,12 +175,16 @@ export class Lease {
   }
 
   /** Waits for the lease, or until it is not needed. Throws BackupException if its holder stays. */
-  async acquire(logger: Logger, isNeedless: () => Promise<boolean>): Promise<void> {
+  async acquire(
+    storeDir: string,
+    logger: Logger,
+    isNeedless: () => Promise<boolean>,
+  ): Promise<void> {
     invariant(this.#state === 'free', 'a start acquires its lease once');
     const env = this.#env;
     const { dest } = this.note;
     const storage = storageOf(env, dest);
-    await storage.prepare();
+    await storage.prepare(storeDir);
     const claimed = (): Promise<string> => claimKey(env, dest, newKey(env));
     const key =
       (await readKey(env, dest)) ?? (await storage.exclusive(new Work(env, {}), 'add', claimed));

@@ -54,7 +54,7 @@ interface Remembered {
 /** Throws IllegalArgumentException if `to` can never take the store's backups, and IoException. */
 export async function checkTarget(engine: StoreParts, to: string): Promise<void> {
   const storage = storageOf(engine.env, to);
-  if (storage.folder === null) return void (await storage.prepare());
+  if (storage.folder === null) return void (await storage.prepare(engine.layout.dir));
   const { fs } = engine.env;
   const refusal = (why: string): Error =>
     new IllegalArgumentException(`cannot back up to ${to}: ${why}`);
@@ -233,7 +233,7 @@ export class Target {
     const { env } = engine;
     await checkTarget(engine, this.path);
     const storage = storageOf(env, this.path);
-    await storage.prepare();
+    await storage.prepare(engine.layout.dir);
     return storage.exclusive(new Work(env, {}), 'add', () => claimKey(env, this.path, newKey(env)));
   }
 

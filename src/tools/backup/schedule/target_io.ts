@@ -201,7 +201,7 @@ export class TargetIo {
       list: (path) => guard(path, () => fs.list(path)),
       stat: (path) => guard(path, () => fs.stat(path)),
       realPath: (path) => guard(path, () => fs.realPath(path)),
-      ensureFolder: (path) => guard(path, () => fs.ensureFolder(path)),
+      ensureFolder: (path, access) => guard(path, () => fs.ensureFolder(path, access)),
       remove: (path) => guard(path, () => fs.remove(path)),
       ...(fs.removeEmptyFolder && {
         removeEmptyFolder: (path: string) => guard(path, () => fs.removeEmptyFolder!(path)),

@@ -131,11 +131,11 @@ export class FolderStorage implements BackupStorage {
     shareStoreOwner(fs, dest, storeDir);
   }
 
-  async prepare(): Promise<() => Promise<void>> {
+  async prepare(storeDir: string): Promise<() => Promise<void>> {
     await this.#requireDisk();
     const undo = await newFoldersOf(this.#env, this.folder);
     try {
-      await ensureDurableFolder(this.#env, this.folder);
+      await ensureDurableFolder(this.#env, this.folder, { source: storeDir });
       return undo;
     } catch (error) {
       await Promise.allSettled([undo()]);

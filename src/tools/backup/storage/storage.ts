@@ -42,8 +42,8 @@ export interface BackupStorage {
 
   /** Throws IllegalArgumentException or IoException if the store in `storeDir` may not write here. */
   checkPlace(storeDir: string): Promise<void>;
-  /** Makes the storage ready for writes. Returns a function that removes the new, empty folders. */
-  prepare(): Promise<() => Promise<void>>;
+  /** Makes the storage ready for this store. Returns a function that removes the new, empty folders. */
+  prepare(storeDir: string): Promise<() => Promise<void>>;
   /** Writes a note atomically and durably. With `ifAbsent`, within `exclusive`, an old one stays. */
   write(name: string, bytes: Uint8Array, ifAbsent?: boolean): Promise<void>;
   /** Returns whether `swap` works. Throws IoException if a bucket may not be written. */

@@ -41,7 +41,7 @@ interface TablePlan extends Omit<HBaseSnapshot, 'regions'> {
  * each. Throws SnapshotDoesNotExistException, CorruptionException, and as `publishSnapshots` does.
  */
 export async function exportSnapshot(
-  host: BackupHost,
+  host: BackupHost & { readonly isInMemory: boolean },
   env: Env,
   name: string,
   root: string,
@@ -60,7 +60,8 @@ export async function exportSnapshot(
   const release = host.files.hold([...sizes.keys()]);
   try {
     const names = plans.map((plan) => plan.name);
-    const snapshots = await publishSnapshots(work, { root, origin, names }, async (staging) => {
+    const target = { root, origin, names, source: host.isInMemory ? null : host.layout.dir };
+    const snapshots = await publishSnapshots(work, target, async (staging) => {
       const written: HBaseSnapshot[] = [];
       for (const plan of plans) written.push(await writeTable(host, work, plan, origin, staging));
       return written;

@@ -24,6 +24,8 @@ const LOCK_WAIT_MS = 3_000;
 
 interface SnapshotTarget {
   readonly root: string;
+  /** The store's folder, or null if it has none. */
+  readonly source: string | null;
   /** Tells these snapshots from others of the same names. */
   readonly origin: string;
   readonly names: readonly string[];
@@ -48,7 +50,7 @@ export async function publishSnapshots(
   const root = await resolvePlace(env.fs, target.root);
   const removeNewFolders = await newFoldersOf(env, root);
   try {
-    await ensureDurableFolder(env, root);
+    await ensureDurableFolder(env, root, { source: target.source });
     return await withLock(work, root, LOCK_WAIT_MS, () =>
       stageAndPublish(work, { ...target, root }, write),
     );

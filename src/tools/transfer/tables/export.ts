@@ -57,8 +57,10 @@ import type { PlannedExport } from './next_export.ts';
 import { without } from './skip_damage.ts';
 import type { SkippedRange, SkippedRows } from './skip_damage.ts';
 import { SEQUENCE_COMPRESSIONS } from '../formats/sequence_file.ts';
-import { sideBySide, Work } from '../../work/index.ts';
-import type { WorkOptions } from '../../work/index.ts';
+import { EmbeddedConnection } from '../../../core/engine/index.ts';
+import { ReadOnlyConnection } from '../views/read_only.ts';
+import { SOURCE, sideBySide, Work } from '../../work/index.ts';
+import type { Sourced, WorkOptions } from '../../work/index.ts';
 
 /** The options of {@link Backups.export}. */
 export interface ExportOptions extends WorkOptions, Omit<MomentOptions, 'startTime' | 'endTime'> {
@@ -139,7 +141,8 @@ export async function exportTables(
   out: string,
   given: ExportOptions = {},
 ): Promise<ExportManifest> {
-  const work = new Work(pinFolder(env, out), given);
+  const sourced = { ...given, [SOURCE]: folderOf(store, given) };
+  const work = new Work(pinFolder(env, out), sourced);
   if (tables?.length === 0) throw new IllegalArgumentException('name a table to export, or all');
   const options = withExportTimes(given) as TimedOptions;
   if (options.incremental === undefined) {
@@ -151,6 +154,18 @@ export async function exportTables(
   return exportNext(work, out, (earlier, use) =>
     withPlan(store, work, tables, earlier === null ? full : { ...full, since: out }, earlier, use),
   );
+}
+
+/** Returns the folder that a connection reads, or null if this process knows none. */
+function folderOf(
+  store: Connection | RemoteConnection,
+  given: ExportOptions & Sourced,
+): string | null {
+  if (store instanceof ReadOnlyConnection) return store.folder;
+  if (given[SOURCE] !== undefined) return given[SOURCE];
+  return store instanceof EmbeddedConnection && !store.service.isInMemory
+    ? store.service.layout.dir
+    : null;
 }
 
 /** Plans an export, and holds its TSO while `use` runs. */

@@ -31,7 +31,7 @@ export async function writeOut<T>(work: Work, out: string, write: () => Promise<
   const stat = await env.fs.stat(out);
   if (stat !== null && !stat.isDirectory) throw new IoException(`${out} is a file`, out);
   if (stat !== null) await refuseUnlessUnfinished(env, out);
-  await ensureDurableFolder(env, out);
+  await ensureDurableFolder(env, out, work.access);
   return withLock(work, out, LOCK_WAIT_MS, async () => {
     await prepareOut(env, out);
     try {

@@ -73,7 +73,7 @@ export async function exportNext(work: Work, dir: string, plan: Planner): Promis
   const { env } = work;
   await refuseManagedPlace(env.fs, dir, 'export to');
   await refuseOtherContent(env, dir);
-  await ensureDurableFolder(env, dir);
+  await ensureDurableFolder(env, dir, work.access);
   // The TSO is taken under the lock, so that overlapping jobs continue each other.
   const lock = await lockSeries(work, dir);
   try {
@@ -99,6 +99,8 @@ async function addExport(
   ): Promise<ExportManifest> => {
     const out = `${dir.replace(/\/$/, '')}/${entryName(chain, number, env.clock.nowMs())}`;
     try {
+      // The folder of the series decides who may read its exports.
+      await ensureDurableFolder(env, out);
       return { ...(await planned.write(out)), dir: out };
     } catch (error) {
       // Otherwise the next job removes it.

@@ -45,7 +45,7 @@ import { tableDir } from '../formats/export_manifest.ts';
 import { openReadOnly, throwForFolder } from '../views/read_only.ts';
 import { isVacant } from '../../backup/common/store_place.ts';
 import { Work } from '../../work/index.ts';
-import type { WorkOptions } from '../../work/index.ts';
+import type { Sourced, WorkOptions } from '../../work/index.ts';
 import { Timelines, linesText } from '../../backup/chain/timelines.ts';
 import { firstOfKeys } from '../../backup/common/cell_files.ts';
 
@@ -266,7 +266,7 @@ export async function replayToHFiles(
   source: LogSource,
   env: Env,
   out: string,
-  options: ReplayOptions = {},
+  options: ReplayOptions & Sourced = {},
 ): Promise<ReplayReport> {
   if (!(await isVacant(env, out))) throw new IoException(`${out} is not empty`, out);
   await refuseManagedPlace(env.fs, out, 'write HFiles to');
@@ -542,6 +542,7 @@ class HFileTarget implements Target {
       .flatMap(({ record }) => record.schemas.at(-1)!.schema.families);
     const names = [...new Set(families.map(({ name }) => name))];
     const folder = `${this.#out}/${tableDir(table, tables)}/${exchangeName(family, names)}`;
+    await env.fs.ensureFolder(this.#out, this.#work.access);
     await env.fs.ensureFolder(folder);
     const file = Buffer.from(env.random.bytes(16)).toString('hex');
     const writer = await HFileWriter.create(env.fs, `${folder}/${file}`, {

@@ -62,11 +62,19 @@ type ViewOptions = ReadOnlyOptions & Pick<RestoreChoice, 'readsCells'>;
 export class ReadOnlyConnection extends EmbeddedConnection {
   /** The TSO that it shows of a backup; null for a data folder. */
   readonly moment: bigint | null;
+  /** @internal The data folder, or the folder of backups. */
+  readonly folder: string;
   readonly #release: (() => Promise<void>) | undefined;
 
   /** @internal */
-  constructor(engine: RegionServer, moment: bigint | null, release?: () => Promise<void>) {
+  constructor(
+    engine: RegionServer,
+    folder: string,
+    moment: bigint | null,
+    release?: () => Promise<void>,
+  ) {
     super(engine);
+    this.folder = folder;
     this.moment = moment;
     this.#release = release;
   }
@@ -110,7 +118,7 @@ async function openView(env: Env, dir: string, options: ViewOptions): Promise<Re
   const view = viewEnv(env, VIEW_ROOT);
   await linkTree(env, view, dir, VIEW_STORE);
   const engine = await openIn(view, options).catch((error) => throwForFolder(error, dir));
-  return new ReadOnlyConnection(engine, null);
+  return new ReadOnlyConnection(engine, dir, null);
 }
 
 const openIn = (view: Env, { logger }: ReadOnlyOptions): Promise<RegionServer> =>
@@ -144,7 +152,7 @@ async function openBackup(
       // A read-only view could never decide them.
       transactions: 'leave',
     });
-    return new ReadOnlyConnection(await openIn(view, options), tso, release);
+    return new ReadOnlyConnection(await openIn(view, options), dest, tso, release);
   } catch (error) {
     await release();
     if (temp === undefined || !(error instanceof DiskFullException)) throw error;
