@@ -23,6 +23,8 @@ export interface TextRecord {
   /** Empty if there is a fault. */
   readonly fields: readonly string[];
   readonly fault: string | null;
+  /** The positions of the empty fields that have quotes, if the line has any quote. */
+  readonly quotedEmpty?: readonly number[];
 }
 
 /** An open quote is given up after this many bytes. */
@@ -96,7 +98,8 @@ class RecordParser {
         continue;
       }
       const second = this.#next;
-      let found = this.#readQuoted(first);
+      const quotedEmpty: number[] = [];
+      let found = this.#readQuoted(first, quotedEmpty);
       if (found === NOT_CLOSED && !isEnd) {
         const rest = Buffer.from(text.slice(start), charset);
         if (rest.length <= this.#lengthMax) return { records, rest };
@@ -107,7 +110,8 @@ class RecordParser {
         this.#next = second;
         continue;
       }
-      if (found.length > 1 || found[0] !== '') records.push({ line, fields: found, fault: null });
+      if (found.length > 1 || found[0] !== '')
+        records.push({ line, fields: found, fault: null, quotedEmpty });
       if (this.#next > second)
         this.#line += countLineEnds(text.slice(start, this.#end), crEndsLine);
     }
@@ -129,7 +133,7 @@ class RecordParser {
   }
 
   /** Returns the fields of the record that begins with the current line, or its fault. */
-  #readQuoted(line: string): string[] | string {
+  #readQuoted(line: string, quotedEmpty: number[]): string[] | string {
     const { separator, trim } = this.#dialect;
     const text = this.#text;
     const fields: string[] = [];
@@ -150,6 +154,7 @@ class RecordParser {
         stop = line.indexOf(separator, at);
         const after = stop < 0 ? line.slice(at) : line.slice(at, stop);
         field = text.slice(open, close).replaceAll('""', '"');
+        if (field === '') quotedEmpty.push(fields.length);
         if (!trim && hasInchMark && after !== '') field = `"${field}"${after}`;
         else if ((trim ? after.trim() : after) !== '') return 'text follows a closing quote';
       } else hasInchMark ||= field.includes('"');

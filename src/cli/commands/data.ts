@@ -241,11 +241,6 @@ async function printRead(
   };
   const rows = await printAll().finally(() => results.close?.());
   await printer.flush();
-  if (style.emptyFields.size > 0) {
-    context.warn(
-      `${[...style.emptyFields].join(', ')} has empty values, which CSV shows like absent ones; --format jsonl keeps them`,
-    );
-  }
   const unused = style.unusedNames();
   if (unused.length > 0 && (rows ?? 0) > 0) {
     context.warn(`--as ${unused.join(', ')} matched no cell; name a family, or family:qualifier`);

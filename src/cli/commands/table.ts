@@ -41,8 +41,9 @@ const TYPES_HELP = `
   cellar types t info:visits=long readings=double info:old=
 A name is a column, a family or ${ROW_KEY_NAME}. An empty type removes one; the others stay.
 The types are ${VALUE_TYPES.join(', ')}.
-They are a hint for the console and for get and scan on a terminal. The codecs and the key that a
-declared table has saved stay as they are, and only --clear removes them.`;
+The console shows values by them, and so do get and scan on a terminal. put and load store numbers,
+booleans and dates by them. The codecs and the key that a declared table has saved stay as they are,
+and only --clear removes them.`;
 
 /** Adds the commands to the program. */
 export function addTableCommands(program: Command, context: CliContext): void {

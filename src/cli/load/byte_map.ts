@@ -3,6 +3,7 @@
  * Map of strings takes three times the memory, and a million lines would exhaust a small heap.
  */
 import { compareRanges, copyBytes } from '../../base/cell/index.ts';
+import { UnreadableFileException } from '../../base/text/index.ts';
 import { murmur } from '../../storage/hfile/index.ts';
 
 const PAGE_SIZE = 1 << 20;
@@ -12,12 +13,34 @@ const VALUE_LENGTH_AT = 4;
 const CAPACITY_AT = 8;
 const HEADER_SIZE = 12;
 
+/** The memory that the maps of one check share: half of what the process may use. */
+export class Budget {
+  #leftBytes: number;
+  readonly #refusal: string;
+
+  /** `what` is that which the maps hold. */
+  constructor(memoryBytes: number, what: string, remedy: string) {
+    this.#leftBytes = memoryBytes / 2;
+    this.#refusal = `nothing was loaded: the file has too many ${what} to check in this machine's memory. ${remedy}`;
+  }
+
+  /** Throws UnreadableFileException if less is left. */
+  take(bytes: number): void {
+    if ((this.#leftBytes -= bytes) < 0) throw new UnreadableFileException(this.#refusal);
+  }
+}
+
 export class ByteMap {
   size = 0;
   /** Open addressing. A slot has three numbers: the hash, the page from 1 (0: free), and the offset. */
   #slots = new Int32Array(3 * 1024);
   readonly #pages: Buffer[] = [];
+  readonly #budget: Budget;
   #end = PAGE_SIZE;
+
+  constructor(budget: Budget) {
+    this.#budget = budget;
+  }
 
   /** Returns a view of the key's value, or null. The next `set` of that key may change the view. */
   get(key: Uint8Array): Buffer | null {
@@ -29,7 +52,7 @@ export class ByteMap {
     return page.subarray(valueAt, valueAt + page.readUInt32LE(at + VALUE_LENGTH_AT));
   }
 
-  /** Stores copies of the key and the value. */
+  /** Stores copies of the key and the value. Throws as `Budget#take` does. */
   set(key: Uint8Array, value: Uint8Array): void {
     const slots = this.#slots;
     const hash = hashOf(key);
@@ -71,6 +94,7 @@ export class ByteMap {
   #append(key: Uint8Array, capacity: number): number {
     const size = HEADER_SIZE + key.length + capacity;
     if (this.#end + size > PAGE_SIZE) {
+      this.#budget.take(Math.max(size, PAGE_SIZE));
       this.#pages.push(Buffer.allocUnsafe(Math.max(size, PAGE_SIZE)));
       this.#end = 0;
     }
@@ -85,6 +109,7 @@ export class ByteMap {
 
   #grow(): void {
     const old = this.#slots;
+    this.#budget.take(old.byteLength);
     const slots = (this.#slots = new Int32Array(2 * old.length));
     for (let from = 0; from < old.length; from += 3) {
       if (old[from + 1] === 0) continue;

@@ -11,11 +11,16 @@
 import { fromStringBinary, toBytes } from '../../base/cell/index.ts';
 import {
   IllegalArgumentException,
+  ROW_KEY_NAME,
   checkFamilyName,
+  columnName,
+  encodeValue,
+  sizedTypeIn,
   parseIsoTime,
   toRow,
   toTimestamp,
 } from '../../base/model/index.ts';
+import type { SavedTypes, ValueType } from '../../base/model/index.ts';
 import { countCells, type LineColumn, type LinePut } from './line_put.ts';
 
 export type FieldRole =
@@ -26,6 +31,8 @@ export interface LineFormat {
   readonly roles: readonly FieldRole[];
   /** The result of `columnsOf` for these roles. */
   readonly columns: readonly LineColumn[];
+  /** By the position in `roles`, the recorded type of a field that is not stored as it is. */
+  readonly types: readonly (ValueType | undefined)[];
   /** Bytes between the parts of a composed row. */
   readonly rowSeparator: Uint8Array;
   /** Empty fields make no cell; otherwise they are empty values, as in ImportTsv. */
@@ -99,6 +106,25 @@ export const columnsOf = (roles: readonly FieldRole[]): LineColumn[] =>
     role.kind === 'cell' ? { family: role.family, qualifier: role.qualifier, form: 'double' } : [],
   );
 
+/** Returns the `types` of a `LineFormat`. */
+export function typesOf(roles: readonly FieldRole[], saved: SavedTypes): LineFormat['types'] {
+  const isWholeKey = saved.key === null && roles.filter(({ kind }) => kind === 'row').length === 1;
+  return roles.map((role) => {
+    if (role.kind === 'cell') return sizedTypeIn(saved, columnName(role.family, role.qualifier));
+    return role.kind === 'row' && isWholeKey ? sizedTypeIn(saved, ROW_KEY_NAME) : undefined;
+  });
+}
+
+function encodeField(field: Uint8Array | string, type: ValueType, index: number): Uint8Array {
+  try {
+    return encodeValue(Buffer.from(field).toString(), type);
+  } catch (cause) {
+    throw new IllegalArgumentException(`field ${index + 1}: ${(cause as Error).message}`, {
+      cause,
+    });
+  }
+}
+
 /** The put of one line. Throws IllegalArgumentException saying what is wrong with the line. */
 export function lineToPut(fields: readonly (Uint8Array | string)[], format: LineFormat): LinePut {
   if (fields.length > format.roles.length) {
@@ -111,7 +137,9 @@ export function lineToPut(fields: readonly (Uint8Array | string)[], format: Line
   let ts = format.ts;
   let ttl: number | null = null;
   for (const [index, role] of format.roles.entries()) {
-    const field = fields[index];
+    const given = fields[index];
+    const type = format.types[index];
+    const field = type !== undefined && given?.length ? encodeField(given, type, index) : given;
     if (field === undefined) {
       if (role.kind === 'cell' || role.kind === 'skip') continue;
       throw new IllegalArgumentException(`No ${NAMES[role.kind]}: ${fieldsText(fields.length)}`);
@@ -124,7 +152,8 @@ export function lineToPut(fields: readonly (Uint8Array | string)[], format: Line
     } else if (role.kind === 'ttl') {
       ttl = Number(parseInteger(Buffer.from(field).toString('latin1'), 'TTL'));
     } else if (role.kind === 'cell') {
-      values.push(format.skipEmpty && field.length === 0 ? undefined : field);
+      const isAbsent = field.length === 0 && (format.skipEmpty || type !== undefined);
+      values.push(isAbsent ? undefined : field);
     }
   }
   if (countCells(values) === 0) {

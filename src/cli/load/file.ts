@@ -89,9 +89,9 @@ export class LoadFile {
       if (roles === null) {
         const sample = await reader.sample();
         plan = isJsonLines(sample, this.name)
-          ? planJson(reader, flags, context, warn)
+          ? planJson(reader, flags, context)
           : planHeader(reader, sample, flags, context, warn);
-      } else plan = await planColumns(reader, roles, flags, warn);
+      } else plan = await planColumns(reader, roles, flags, context.saved, warn);
       if (!hasCodecs(context.saved)) return { input, plan };
       const lines = checkCellLines(checkRecords(plan, context, flags), plan, context);
       return { input, plan: { ...plan, lines } };
@@ -120,11 +120,7 @@ async function* checkRecords(
   const remedy = typed ? '' : "; --typed converts a file to the table's types";
   for await (const lines of plan.lines) {
     const given = plan.types?.();
-    const check = new RecordCheck(
-      saved,
-      remedy,
-      (column) => given?.get(column) ?? (typed ? 'binary' : undefined),
-    );
+    const check = new RecordCheck(saved, remedy, (column) => given?.get(column) ?? 'binary');
     const rulesOf = perColumn((column) => check.columnOf(column));
     const requireRecord = (put: LinePut): void => {
       const rules = rulesOf(put);
@@ -181,6 +177,6 @@ export async function checkLines(
   if (hasMisread) return checkLines(file, context, errorsMax, writes, newIndexCheck);
   if (badCount <= errorsMax) return indexes;
   const summary = `nothing was loaded: ${file.name} has ${badCount} bad line(s), which --max-errors ${badCount} leaves out`;
-  const message = [summary, ...quoted, ...(indexes?.warnings ?? [])];
+  const message = [summary, ...quoted];
   throw new UnreadableFileException(message.map(escapeControls).join('\n'));
 }

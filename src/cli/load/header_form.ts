@@ -5,9 +5,10 @@ import {
   detectDialect,
   isBlank,
   readRecords,
+  sampleAs,
 } from '../../base/text/index.ts';
 import type { TextReader, TextRecord } from '../../base/text/index.ts';
-import { TOTAL, findHeaderRow, warnOfLinesAbove } from './header_row.ts';
+import { TOTAL, findHeaderRow, repeatsHeader } from './header_row.ts';
 import { NamedRows, type NamedLine } from './named_fields.ts';
 import {
   givenDialect,
@@ -17,7 +18,15 @@ import {
   type LoadLine,
   type LoadPlan,
 } from './plan.ts';
-import { isScanHeader, isTypedKey } from './typed_fields.ts';
+import { isDump } from './typed_fields.ts';
+
+const DUMP_DIALECT = {
+  separator: ',',
+  quotes: true,
+  trim: false,
+  crEndsLine: true,
+  charset: 'utf8',
+} as const;
 
 /** Returns whether this is what `scan --typed` writes for an empty text, or for a formula. */
 const hasScanEscape = (field: string): boolean =>
@@ -32,27 +41,25 @@ export function planHeader(
   warn: (message: string) => void,
 ): LoadPlan {
   // The stored bytes in a file of `scan` could mislead the detection.
-  const first = sample
-    .toString()
-    .split(/[\r\n]/, 1)[0]!
-    .split(',');
-  const isScanned = given.typed === true && (isTypedKey(first[0]) || isScanHeader(first));
+  const [first] = sampleAs(sample, DUMP_DIALECT).records;
+  const isScanned = first?.line === 1 && isDump(first.fields);
+  // A program that has put every field in quotes has lost which of the empty ones are values.
+  const marksEmpty =
+    isScanned && given.skipEmpty !== true && sample.toString('latin1', 0, 4) === 'row,';
   const flags = isScanned ? { separator: ',', headerLine: 1, ...given } : given;
   const sampled = detectDialect(sample, reader.name, givenDialect(flags));
   const header = findHeaderRow(sampled, reader.name, flags);
-  if (flags.headerLine === undefined) warnOfLinesAbove(sampled, header, warn);
   const names = columnNames(header, reader.name);
   const { dialect } = sampled;
   const source = { name: reader.name, names, separator: dialect.separator };
-  const rows = new NamedRows(source, flags, context, warn);
+  const rows = new NamedRows(source, flags, context);
   const positions = names.map((name) => name || null);
-  let isLiteral = flags.typed === true && !isScanHeader(names) && !isTypedKey(rows.key.join());
+  let isLiteral = flags.typed === true && !rows.hasEscapes;
   const isData = (record: TextRecord): boolean =>
     record.line > header.line &&
-    !isBlank(record) &&
-    // Files that were joined repeat their header.
-    (header.fields.some((name, i) => name !== record.fields[i]) ||
-      record.fields.slice(header.fields.length).some((field) => field !== ''));
+    // In a dump, a key may be a space.
+    !(isBlank(record) && (!isScanned || record.fields.join('') === '')) &&
+    !repeatsHeader(header, record, reader.name);
   const convert = (record: TextRecord, isLast = false): LoadLine => {
     const { line, fields, fault } = record;
     if (fault !== null) return { line, fault: `${fault}; if quotes are text, give --no-quotes` };
@@ -67,7 +74,8 @@ export function planHeader(
       const remedy = `--header-line ${header.line} loads every line below the header`;
       return { line, fault: `'${label}' looks like a row of totals; ${remedy}` };
     }
-    return loadLine(line, () => rows.toPut(nameFields(fields, positions, flags), line));
+    const empties = marksEmpty ? record.quotedEmpty : undefined;
+    return loadLine(line, () => rows.toPut(nameFields(fields, empties, positions, flags), line));
   };
   async function* lines(): AsyncGenerator<LoadLine[]> {
     let last: TextRecord[] = [];
@@ -114,6 +122,7 @@ function columnNames({ line, fields }: TextRecord, file: string): string[] {
 
 function nameFields(
   fields: readonly string[],
+  empties: NamedLine['empties'],
   names: NamedLine['names'],
   flags: FileFlags,
 ): NamedLine {
@@ -132,5 +141,6 @@ function nameFields(
   return {
     names: fields.length < names.length ? names.slice(0, fields.length) : names,
     texts: fields,
+    empties,
   };
 }

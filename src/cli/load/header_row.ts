@@ -45,7 +45,7 @@ export function findHeaderRow(sampled: Sampled, name: string, flags: FileFlags):
   }
   const top = records.slice(0, PREAMBLE_MAX);
   const byKey = findByKey(top, flags);
-  if (byKey !== undefined) return byKey;
+  if (byKey !== undefined) return requireNoneAbove(sampled, byKey, refuse);
   const header =
     skipComments(findByShape(sampled, top), refuse) ?? refuse('no line names every column');
   const above = top[top.indexOf(header) - 1];
@@ -64,20 +64,35 @@ export function findHeaderRow(sampled: Sampled, name: string, flags: FileFlags):
   );
   if (data !== undefined)
     refuse(`line ${header.line} has '${data}', so it looks like data, not a header`);
-  return header;
+  return requireNoneAbove(sampled, header, refuse);
 }
 
-/** Warns of the lines with values that are left out because they are above the header. */
-export function warnOfLinesAbove(
+/** Returns the header. Calls `refuse` if lines with values above it would be left out. */
+function requireNoneAbove(
   sampled: Sampled,
   header: TextRecord,
-  warn: (message: string) => void,
-): void {
-  const above = linesAbove(sampled, header);
-  if (above.length === 0) return;
-  warn(
-    `${above.length} line(s) with values are left out, from line ${above[0]!.line} on, ` +
-      `because the header is taken to be line ${header.line}; --header-line settles it`,
+  refuse: (cause: string, remedy: string) => never,
+): TextRecord {
+  const [above] = linesAbove(sampled, header);
+  if (above === undefined) return header;
+  return refuse(
+    `line ${above.line} has values, but the header seems to be line ${header.line}`,
+    `if it is, give --header-line ${header.line} to leave out the lines above it`,
+  );
+}
+
+/**
+ * Returns whether a record repeats the header, as in files that were joined. Throws
+ * UnreadableFileException if it has the header's names in another order.
+ */
+export function repeatsHeader(header: TextRecord, record: TextRecord, file: string): boolean {
+  const [names, { fields }] = [header.fields, record];
+  if (!fields.every((field) => field === '' || names.includes(field))) return false;
+  if (fields.slice(names.length).some((field) => field !== '')) return false;
+  if (names.every((name, at) => name === fields[at])) return true;
+  if (!names.every((name) => fields.includes(name))) return false;
+  throw new UnreadableFileException(
+    `${file}:${record.line}: the header of line ${header.line} comes again in another order; load the lines from here on by themselves`,
   );
 }
 

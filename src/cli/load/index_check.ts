@@ -7,6 +7,7 @@ import { AHEAD_MS_MAX } from '../../base/model/times.ts';
 import { toByteMutation } from '../../base/mutation/index.ts';
 import type { Connection, PortableConnection, TableSchema } from '../../base/model/index.ts';
 import { aheadOfClock } from '../../core/engine/index.ts';
+import { Budget } from './byte_map.ts';
 import { findValue, listCells, type LinePut } from './line_put.ts';
 import { checkLine, type LoadLine } from './plan.ts';
 import { UniqueCheck } from './unique_check.ts';
@@ -15,10 +16,6 @@ import { VersionCheck } from './version_check.ts';
 export class IndexCheck {
   /** The lines that must begin a batch: each takes a value that an earlier line has given up. */
   readonly batchStarts: Set<number> = new Set();
-  /** The file has more records than are remembered, so its last lines may have duplicates. */
-  isIncomplete = false;
-  /** Names the first line that a rule was not applied to. Empty if the check was complete. */
-  readonly warnings: string[] = [];
   readonly #indexes: readonly IndexEntries[];
   readonly #unique: UniqueCheck | null;
   readonly #versions: VersionCheck;
@@ -27,15 +24,16 @@ export class IndexCheck {
   /** The store's clock when it was last read. */
   #nowMs = -Infinity;
 
-  constructor(store: PortableConnection, schema: TableSchema) {
+  constructor(store: PortableConnection, schema: TableSchema, memoryBytes: number) {
+    const budget = new Budget(memoryBytes, 'indexed records', 'Split it');
     const table = store.table(schema.name);
     this.#store = store;
     const maintained = readIndexes(schema).filter(({ state }) => state !== 'unbuilt');
     this.#indexes = maintained.map((index) => new IndexEntries(keyedTableOf(schema), index));
-    this.#versions = new VersionCheck(table, schema, this.#indexes);
+    this.#versions = new VersionCheck(table, schema, this.#indexes, budget);
     const unique = this.#indexes.filter(({ index }) => index.isUnique);
     this.#unique =
-      unique.length === 0 ? null : new UniqueCheck(unique, steadyReadsOf(table, undefined));
+      unique.length === 0 ? null : new UniqueCheck(unique, steadyReadsOf(table, undefined), budget);
   }
 
   /** Returns the next lines of the file, with a fault for each that would be refused. */
@@ -45,30 +43,14 @@ export class IndexCheck {
       this.#nowMs = Number((await (this.#store as Connection).tso()) >> TSO_LOGICAL_BITS);
     const lines = given.map((one) => checkLine(one, (put) => this.#requireFit(put)));
     const puts = lines.flatMap((one) => ('put' in one ? [one.put] : []));
-    if (puts.length === 0 || this.isIncomplete) return lines;
-    if (this.#unique?.isFull === true) {
-      this.isIncomplete = true;
-      this.#warnOfEnd('the unique indexes', lines);
-      return lines;
-    }
-    let checksVersions = this.#versions.appliesTo(puts);
-    if (checksVersions && this.#versions.isFull) {
-      checksVersions = false;
-      if (this.warnings.length === 0)
-        this.#warnOfEnd('the other versions of their indexed values', lines);
-    }
+    if (puts.length === 0) return lines;
+    const checksVersions = this.#versions.appliesTo(puts);
     if (!checksVersions && this.#unique === null) return lines;
     if (checksVersions) await this.#versions.readAhead(puts);
     await this.#unique?.readAhead(puts);
     for (const [at, one] of lines.entries())
       if ('put' in one) lines[at] = await this.#take(one.line, one.put, checksVersions);
     return lines;
-  }
-
-  #warnOfEnd(against: string, [first]: readonly LoadLine[]): void {
-    this.warnings.push(
-      `only a million records were checked against ${against}, and not the lines from ${first!.line} on`,
-    );
   }
 
   #isAhead({ options }: LinePut): boolean {

@@ -23,12 +23,7 @@ export function isJsonLines(sample: Buffer, name: string): boolean {
 }
 
 /** Returns a pass over the file. The first member of the first object is the default row key. */
-export function planJson(
-  reader: TextReader,
-  flags: FileFlags,
-  context: LoadContext,
-  warn: (message: string) => void,
-): LoadPlan {
+export function planJson(reader: TextReader, flags: FileFlags, context: LoadContext): LoadPlan {
   let rows: NamedRows | null = null;
   let hasCellLines = true;
   async function* lines(): AsyncGenerator<LoadLine[]> {
@@ -36,13 +31,12 @@ export function planJson(
       yield batch.map(({ line, text }) =>
         loadLine(line, () => {
           const members = parseMembers(text);
-          const named = flags.typed === true ? (asCell(members) ?? members) : members;
+          const named = asCell(members) ?? members;
           hasCellLines &&= named !== members;
           rows ??= new NamedRows(
             { name: reader.name, names: named.names, separator: null },
             flags,
             context,
-            warn,
           );
           return rows.toPut(named, line);
         }),

@@ -8,6 +8,7 @@ import {
   encodeValue,
   familyOfName,
   isNumberType,
+  sizedTypeIn,
 } from '../../base/model/index.ts';
 import type { FieldType, ValueType } from '../../base/model/index.ts';
 import { UnreadableFileException } from '../../base/text/index.ts';
@@ -18,11 +19,8 @@ import { countCells, formOf, toStoredBytes } from './line_put.ts';
 import type { LineCell, LineColumn, LinePut, LineValue } from './line_put.ts';
 import type { FileFlags, LoadContext } from './plan.ts';
 import { SeenKeys } from './seen_keys.ts';
-import { TypedFields, type Encoder, type TypedSource } from './typed_fields.ts';
-import type { LoadedTypes } from './types.ts';
-
-/** Row keys that are remembered to find repeats. This bounds the memory of a load. */
-export const KEYS_MAX = 1_000_000;
+import { TypedFields, isDump, type Encoder, type TypedSource } from './typed_fields.ts';
+import { requireSameType, type LoadedTypes } from './types.ts';
 
 /** The fields of a line, by position. */
 export interface NamedLine {
@@ -32,6 +30,8 @@ export interface NamedLine {
   readonly texts: readonly (string | null)[];
   /** The names of those that are JSON other than a string. */
   readonly literals?: ReadonlySet<string>;
+  /** The positions of empty fields that are values in any column. */
+  readonly empties?: readonly number[] | undefined;
   /** The column of a line that has just one cell of its row. */
   readonly column?: string;
 }
@@ -68,8 +68,6 @@ export class NamedRows {
   readonly #tsName: string | undefined;
   readonly #flags: FileFlags;
   readonly #context: LoadContext;
-  /** Null after its one warning. */
-  #warn: ((message: string) => void) | null;
   readonly #typed: TypedFields | null;
   /** Null if a deadline is a column like any other. */
   readonly #deadlines: Deadlines | null;
@@ -82,17 +80,12 @@ export class NamedRows {
   readonly #columns = new Map<string, NamedColumn>();
   readonly #types = new Map<string, ValueType | undefined>();
   readonly #maps = new Set<string>();
-  readonly #seen = new SeenKeys();
+  readonly #seen: SeenKeys;
   /** As in `LinePut`, for the latest line. */
   #hasValidKey = false;
 
   /** Throws UnreadableFileException if a flag names a field that the source lacks. */
-  constructor(
-    source: TypedSource,
-    flags: FileFlags,
-    context: LoadContext,
-    warn: (message: string) => void,
-  ) {
+  constructor(source: TypedSource, flags: FileFlags, context: LoadContext) {
     const { names, name: file } = source;
     const find = (flag: string, wanted: string): string => {
       const found =
@@ -104,7 +97,7 @@ export class NamedRows {
     };
     const { key, tsColumn } = flags;
     this.#typed =
-      flags.typed === true
+      flags.typed === true || isDump(names)
         ? new TypedFields(context.saved, context.conventions, source, flags.decimalComma === true)
         : null;
     const given = key?.split(',').map((one) => find('--key', one));
@@ -116,7 +109,7 @@ export class NamedRows {
         : find('--ts-column', tsColumn);
     this.#flags = flags;
     this.#context = context;
-    this.#warn = warn;
+    this.#seen = new SeenKeys(context.memoryBytes);
     const { expiry } = context.saved;
     const toDate = this.#converter(
       TYPED_DEADLINE,
@@ -133,7 +126,14 @@ export class NamedRows {
     const parts = this.key.map((one) => this.#typeOf(one));
     const joined = parts.every((type) => (type ?? 'text') === 'text') ? undefined : 'binary';
     this.#types.set(ROW_KEY_NAME, parts.length === 1 ? parts[0] : joined);
+    if (parts.length > 1) this.#storedType(ROW_KEY_NAME, joined ?? 'text');
+    else if (context.saved.key === null) parts[0] = this.#storedType(ROW_KEY_NAME, parts[0]);
     this.#rowOf = this.#resolveKey(parts);
+  }
+
+  /** Whether the values have `\xNN`. */
+  get hasEscapes(): boolean {
+    return this.#typed?.hasEscapes === true;
   }
 
   /** The columns that lines have filled so far, as `family:qualifier`, and then the maps. */
@@ -176,6 +176,7 @@ export class NamedRows {
       const text = texts[layout.positions[i]!] ?? column.nullText;
       if (text !== null && (text !== '' || column.keepsEmpty))
         values[i] = column.convert(text, literals);
+      else if (named.empties?.includes(layout.positions[i]!) === true) values[i] = '';
     }
     if (members.length + countCells(values) === 0)
       throw new IllegalArgumentException('No value beside the row key');
@@ -279,20 +280,13 @@ export class NamedRows {
 
   /** A first column that is not unique would silently keep one line of many. */
   #requireNew(row: Uint8Array, version: string, line: number): void {
-    const isFull = this.#seen.size >= KEYS_MAX;
     const identity = version === '' ? row : Buffer.concat([Buffer.from(`${version} `), row]);
-    const earlier = this.#seen.findOrAdd(identity, isFull ? null : line);
+    const earlier = this.#seen.findOrAdd(identity, line);
     if (earlier !== null) {
       throw new IllegalArgumentException(
         `row key '${(this.#context.saved.key?.show(row) ?? exactText(row)).slice(0, 60)}' repeats line ${earlier}: ` +
           'give another --key, or --duplicates to let the later line win',
       );
-    }
-    if (isFull) {
-      this.#warn?.(
-        `repeated row keys are not looked for among the lines from ${line} on, where the later line wins`,
-      );
-      this.#warn = null;
     }
   }
 
@@ -301,15 +295,27 @@ export class NamedRows {
     return types.find(([wanted]) => names.some((name) => isSameName(name, wanted)))?.[1];
   }
 
+  /**
+   * Returns the type from --types, or else a recorded one that `#typed` will not apply. Throws as
+   * `requireSameType` does.
+   */
+  #storedType(column: string, given: ValueType | undefined): ValueType | undefined {
+    const { saved, hadRows } = this.#context;
+    if (given === undefined) return this.#typed === null ? sizedTypeIn(saved, column) : undefined;
+    if (hadRows) requireSameType(saved, column, given);
+    return given;
+  }
+
   #column(name: string): NamedColumn {
     const known = this.#columns.get(name);
     if (known !== undefined) return known;
     const { family, qualifier } = this.#findColumn(name);
     checkFamilyName(family);
-    const type = this.#typeOf(name, `${family}:${qualifier.toString()}`);
+    const given = this.#typeOf(name, `${family}:${qualifier.toString()}`);
     const canonical = columnName(family, qualifier);
+    const type = this.#storedType(canonical, given);
     const savedType = this.#typed?.typeOf(canonical);
-    const keepsEmpty = this.#typed?.keepsEmpty(savedType!) ?? (type ?? 'text') === 'text';
+    const keepsEmpty = this.#typed?.keepsEmpty(canonical) ?? (type ?? 'text') === 'text';
     const column = {
       family,
       qualifier,
@@ -319,32 +325,36 @@ export class NamedRows {
       keepsEmpty: keepsEmpty && this.#flags.skipEmpty !== true,
     };
     this.#columns.set(name, column);
-    this.#types.set(canonical, type);
+    this.#types.set(canonical, given);
     return column;
   }
 
   #findColumn(name: string): { family: string; qualifier: Buffer } {
-    const saved = this.#typed?.findColumn(name, this.#flags.family) ?? null;
+    const { family: given, typed = false } = this.#flags;
+    // Without --typed, --family takes every name for a qualifier, also in a dump.
+    const saved =
+      given === undefined || typed ? (this.#typed?.findColumn(name, given) ?? null) : null;
     if (saved !== null) {
       const family = familyOfName(saved);
       return { family, qualifier: Buffer.from(fromStringBinary(saved.slice(family.length + 1))) };
     }
-    const own = this.#flags.family === undefined ? /^([\w-][\w.-]*):(\S.*)$/s.exec(name) : null;
-    const family = own?.[1] ?? this.#flags.family ?? this.#context.defaultFamily();
+    const own = given === undefined ? /^([\w-][\w.-]*):(\S.*)$/s.exec(name) : null;
+    const family = own?.[1] ?? given ?? this.#context.defaultFamily();
     return { family, qualifier: Buffer.from(own?.[2] ?? name) };
   }
 
-  /** `type` is from --types, and `savedType` from the table, with --typed. */
+  /** `type` is that of `#storedType`, and `savedType` that of `#typed`. */
   #converter(
     name: string,
     type: ValueType | undefined,
     savedType: FieldType | 'key' | undefined,
   ): Converter {
-    if (type === 'text' || (type ?? savedType) === undefined) return (text) => text;
+    const isPlain = type === 'text' ? !this.hasEscapes : (type ?? savedType) === undefined;
+    if (isPlain) return (text) => text;
     const isNumber = type !== undefined && isNumberType(type);
     const encode: Encoder =
-      type === undefined
-        ? this.#typed!.encoderOf(name, savedType!)
+      type === undefined || type === 'text'
+        ? this.#typed!.encoderOf(name, type ?? savedType!)
         : (text) => encodeValue(isNumber ? this.#plainNumber(text.trim(), type) : text, type);
     return (text, literals) => {
       try {

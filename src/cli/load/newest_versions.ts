@@ -1,9 +1,8 @@
 /** The values of some columns as they would be after the lines of a file up to now. */
 import { mapKeyOf } from '../../base/cell/index.ts';
 import type { IndexedColumn, SteadyReads } from '../../base/model/index.ts';
-import { ByteMap } from './byte_map.ts';
+import { ByteMap, type Budget } from './byte_map.ts';
 import { isOf, type LinePut } from './line_put.ts';
-import { KEYS_MAX } from './named_fields.ts';
 
 export interface Version {
   readonly value: Uint8Array;
@@ -19,18 +18,14 @@ export class NewestVersions {
   readonly #columns: readonly IndexedColumn[];
   readonly #reads: SteadyReads;
   /** The records of the lines up to now, in the form of `encode`. */
-  readonly #written = new ByteMap();
+  readonly #written: ByteMap;
   /** The table's records, for the lines that were last read ahead. */
   readonly #stored = new Map<string, Versions>();
 
-  constructor(columns: readonly IndexedColumn[], reads: SteadyReads) {
+  constructor(columns: readonly IndexedColumn[], reads: SteadyReads, budget: Budget) {
+    this.#written = new ByteMap(budget);
     this.#columns = columns;
     this.#reads = reads;
-  }
-
-  /** Whether the lines up to now have more records than a check covers. */
-  get isFull(): boolean {
-    return this.#written.size > KEYS_MAX;
   }
 
   /** Reads the records of the next puts. */

@@ -1,19 +1,19 @@
 /** The row keys of a file with their lines. */
-import { ByteMap } from './byte_map.ts';
+import { Budget, ByteMap } from './byte_map.ts';
 
 export class SeenKeys {
-  readonly #lines = new ByteMap();
+  readonly #lines: ByteMap;
   readonly #lineBytes = Buffer.alloc(8);
 
-  get size(): number {
-    return this.#lines.size;
+  constructor(memoryBytes: number) {
+    const remedy = 'Split it, or give --duplicates to let the later line of a key win';
+    this.#lines = new ByteMap(new Budget(memoryBytes, 'row keys', remedy));
   }
 
-  /** Returns the line that had this key. Otherwise returns null, and remembers `line` unless that is null. */
-  findOrAdd(key: Uint8Array, line: number | null): number | null {
+  /** Returns the line that had this key. Otherwise returns null, and remembers `line`. */
+  findOrAdd(key: Uint8Array, line: number): number | null {
     const earlier = this.#lines.get(key);
     if (earlier !== null) return earlier.readDoubleLE(0);
-    if (line === null) return null;
     this.#lineBytes.writeDoubleLE(line, 0);
     this.#lines.set(key, this.#lineBytes);
     return null;

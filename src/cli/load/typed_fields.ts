@@ -1,4 +1,4 @@
-/** `cellar load --typed`: converts the fields of a file by the types that the table has saved. */
+/** Converts the fields of a dump, or of any file with `--typed`, by the table's saved types. */
 import { fromStringBinary } from '../../base/cell/index.ts';
 import {
   EMPTY_TEXT,
@@ -23,6 +23,7 @@ import {
 } from '../../base/model/index.ts';
 import type { FieldType, NumberType, SavedTypes, ValueType } from '../../base/model/index.ts';
 import { UnreadableFileException, parseExactJson } from '../../base/text/index.ts';
+import { escapeJsonControls } from '../runtime/output.ts';
 import { parseMembers } from './json_members.ts';
 import { formOf, type LineCell, type LineValue } from './line_put.ts';
 import { readDate, readNumber, type Conventions } from './spellings.ts';
@@ -39,11 +40,15 @@ export interface TypedSource {
 /** Returns the value of a field. `isLiteral`: it is JSON other than a string. Throws RangeError. */
 export type Encoder = (text: string, isLiteral: boolean) => LineValue;
 
-/** Returns whether these are the names that `scan` and the console write. */
-export const isScanHeader = ([key, ...columns]: readonly string[]): boolean =>
-  key === 'row' && columns.every((name) => /^[^:;|\t]+:/.test(name));
+/** Returns whether these are the names that `scan` and the console write without `--typed`. */
+const isScanHeader = ([key, ...columns]: readonly string[]): boolean =>
+  key === 'row' && columns.every((name) => /^[^\s:;|]+:(?!\s)/.test(name));
 
-export const isTypedKey = (name: string = ''): boolean => name.toLowerCase() === TYPED_KEY;
+const isTypedKey = (name: string = ''): boolean => name.toLowerCase() === TYPED_KEY;
+
+/** Returns whether a file with these names is a dump of `scan` or the console, and so has `\xNN`. */
+export const isDump = (names: readonly string[]): boolean =>
+  isTypedKey(names[0]) || isScanHeader(names);
 
 const looseName = (name: string): string => name.toLowerCase().replaceAll(/[\s_-]/g, '');
 
@@ -69,9 +74,16 @@ function parseDigits(text: string): number {
   return number;
 }
 
+/** Undoes the escapes that `scan` has added to a stored document. `JSON.stringify` writes none of them. */
+const unescapeControls = (json: string): string =>
+  json.replaceAll(/\\(?:\\|u(?!00[01])([\da-f]{4}))/g, (escape, code?: string) => {
+    const character = code === undefined ? '' : String.fromCharCode(parseInt(code, 16));
+    return escapeJsonControls(character) === escape ? character : escape;
+  });
+
 export class TypedFields {
   /** `scan` wrote the file, so it has `\xNN`, and its numbers may be stored bytes. */
-  readonly isScanned: boolean;
+  readonly #isScanned: boolean;
   /** `scan --typed` wrote the file, so it has `\xNN`, and its numbers are words. */
   #isTyped: boolean;
   readonly #saved: SavedTypes;
@@ -87,12 +99,17 @@ export class TypedFields {
     source: TypedSource,
     hasDecimalComma: boolean,
   ) {
-    this.isScanned = isScanHeader(source.names);
+    this.#isScanned = isScanHeader(source.names);
     this.#isTyped = isTypedKey(source.names[0]);
     this.#saved = saved;
     this.#conventions = conventions;
     this.#source = source;
     this.#hasDecimalComma = hasDecimalComma;
+  }
+
+  /** Whether the values have `\xNN`. Known after `findKey`. */
+  get hasEscapes(): boolean {
+    return this.#isScanned || this.#isTyped;
   }
 
   /**
@@ -130,7 +147,7 @@ export class TypedFields {
     const { key, columns } = this.#saved;
     if (key !== null) return this.#isWholeKey(names) ? ['key'] : key.types;
     if (names.length > 1) return names.map(() => 'text');
-    return [this.isScanned ? 'binary' : (columns.get(ROW_KEY_NAME) ?? 'text')];
+    return [this.#isScanned ? 'binary' : (columns.get(ROW_KEY_NAME) ?? 'text')];
   }
 
   /** Returns the saved columns that a name may stand for. Case and spaces count only if they must. */
@@ -152,7 +169,7 @@ export class TypedFields {
   /** Returns whether a name stands for a field of the typed table. */
   isField(name: string): boolean {
     if (this.#isTyped && isTypedKey(name)) return false;
-    return !this.isScanned && this.#matches(name).some((column) => this.#saved.fields.has(column));
+    return !this.#isScanned && this.#matches(name).some((column) => this.#saved.fields.has(column));
   }
 
   /**
@@ -160,7 +177,10 @@ export class TypedFields {
    * UnreadableFileException if the name fits several, or may be a misnamed field.
    */
   findColumn(name: string, family: string | undefined): string | null {
-    if ((this.isScanned || this.#isTyped) && name.includes(':')) return canonicalName(name);
+    if (this.hasEscapes && name.includes(':')) {
+      const own = familyOfName(name);
+      return canonicalName(Buffer.from(fromStringBinary(own)).toString() + name.slice(own.length));
+    }
     const found = this.#matches(name).filter(
       (one) => family === undefined || familyOfName(one) === family,
     );
@@ -238,9 +258,11 @@ export class TypedFields {
     return this.#isTyped && (type === 'json' || type === 'msgpack') ? 'null' : null;
   }
 
-  /** Returns whether an empty field is a value. CSV has no other way to leave a cell out. */
-  keepsEmpty(type: FieldType): boolean {
-    return this.#source.separator === null && sizeOfType(shownTypeOf(type)) === null;
+  /** Returns whether a column's empty field is a value. CSV has no other way to leave a cell out. */
+  keepsEmpty(column: string): boolean {
+    if (this.#source.separator !== null) return false;
+    if (this.hasEscapes && fieldTypeIn(this.#saved, column) === undefined) return true;
+    return sizeOfType(shownTypeOf(this.typeOf(column))) === null;
   }
 
   /** Returns the encoder of all fields of this name. */
@@ -251,8 +273,8 @@ export class TypedFields {
     const isDocument = type === 'json' || type === 'msgpack';
     const isBytes = ['text', 'binary', 'custom'].includes(type);
     return (text, isLiteral) => {
-      if (isLiteral) return encode(text, true);
-      if (isCsv && text === EMPTY_TEXT) return new Uint8Array(0);
+      if (isLiteral) return encode(type === 'json' ? unescapeControls(text) : text, true);
+      if (text === (isCsv ? EMPTY_TEXT : '') && (isCsv || !isDocument)) return new Uint8Array(0);
       if (!text.includes('\\x')) return isBytes ? text : encode(text, false);
       const bytes = fromStringBinary(text);
       if (isBytes || isOnlyEscapes(text)) return bytes;
@@ -264,12 +286,12 @@ export class TypedFields {
   #unescapedEncoder(name: string, type: FieldType | 'key'): Encoder {
     if (type === 'key') return (text) => this.#saved.key!.parse(text, 'row');
     const encode = this.#wordsEncoder(name, type);
-    if (!this.isScanned) return encode;
+    if (!this.#isScanned) return encode;
     const shown = shownTypeOf(type);
     const mayBeWords = type === 'hex' || sizeOfType(shown) !== null;
     return (text, isLiteral) => {
       if (isLiteral) return encode(text, true);
-      if (!mayBeWords) return fromStringBinary(text);
+      if (!mayBeWords || text === '') return text.includes('\\x') ? fromStringBinary(text) : text;
       return this.#fromScan(name, text, shown, encode);
     };
   }
@@ -311,6 +333,10 @@ export class TypedFields {
   /** `scan` writes the stored bytes, but `--as`, the console and a person's edit write words. */
   #fromScan(name: string, text: string, type: ValueType, fromWords: Encoder): LineValue {
     const bytes = fromStringBinary(text);
+    if (isOnlyEscapes(text)) {
+      this.#conventions.note(name, 'bytes');
+      return bytes;
+    }
     // Undoes the escape of a sign that would begin a formula.
     const word = text
       .replace(/^\\x2[BD]/, (sign) => Buffer.from(fromStringBinary(sign)).toString())

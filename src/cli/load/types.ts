@@ -1,46 +1,45 @@
-/** The column types that a load records in its table. */
+/** The column types by which a load stores values, and those that it records in its table. */
 import { ROW_KEY_NAME, fieldTypeIn, sizeOfType, typeOfColumn } from '../../base/model/index.ts';
 import type { SavedTypes, ValueType } from '../../base/model/index.ts';
+import { UnreadableFileException } from '../../base/text/index.ts';
+import { shellWord } from '../../io/index.ts';
 
 /** The columns that a file fills, and the row key, with their types from --types, if any. */
 export type LoadedTypes = ReadonlyMap<string, ValueType | undefined>;
 
-interface TypesPlan {
-  readonly changes: ReadonlyMap<string, ValueType>;
-  readonly warnings: readonly string[];
+/** Returns the recorded type of a column or of the row key; null if a declaration checks it. */
+function plainTypeOf(saved: SavedTypes, name: string): ValueType | undefined | null {
+  if (name === ROW_KEY_NAME ? saved.key !== null : fieldTypeIn(saved, name) !== undefined)
+    return null;
+  return typeOfColumn(saved.columns, name);
 }
 
-/** Returns the changes to a table's types after a load, and the conflicts to report. */
-export function planTypes(saved: SavedTypes, loaded: LoadedTypes, hadRows: boolean): TypesPlan {
+const isSized = (type: ValueType): boolean => sizeOfType(type) !== null;
+
+/** Throws UnreadableFileException if values of `type` would be misread beside the column's others. */
+export function requireSameType(saved: SavedTypes, name: string, type: ValueType): void {
+  const old = plainTypeOf(saved, name) ?? type;
+  const both = [old, type];
+  if (old === type || !both.some(isSized) || both.includes('binary') || type === 'hex') return;
+  if (both.includes('long') && both.includes('date')) return;
+  throw new UnreadableFileException(
+    `nothing was loaded: the table has ${name} as ${old}, but this load would store it as ${type}. ` +
+      `Correct --types or --key, or first record the new type: cellar types TABLE ${shellWord(`${name}=${type}`)}`,
+  );
+}
+
+/** Returns the changes to a table's types after a load. */
+export function planTypes(
+  saved: SavedTypes,
+  loaded: LoadedTypes,
+  hadRows: boolean,
+): Map<string, ValueType> {
   const changes = new Map<string, ValueType>();
-  const warnings: string[] = [];
   for (const [name, type] of loaded) {
-    // Each line has been checked against these.
-    if (name === ROW_KEY_NAME ? saved.key !== null : fieldTypeIn(saved, name) !== undefined)
-      continue;
-    const old = typeOfColumn(saved.columns, name);
-    if (type === old) continue;
-    if (type === undefined) {
-      if (sizeOfType(old!) === null) continue;
-      warnings.push(`${name} has type ${old}, but was loaded as text; --types stores it as ${old}`);
-    } else if (old === undefined || !hadRows) {
+    const old = plainTypeOf(saved, name);
+    if (type === undefined || old === null || type === old) continue;
+    if (old === undefined || !hadRows || (old !== 'binary' && !isSized(old) && !isSized(type)))
       changes.set(name, type);
-    } else if (sizeOfType(type) === null && sizeOfType(old) === null) {
-      if (old !== 'binary') changes.set(name, type);
-    } else if (mayMisread(name, old, type)) {
-      changes.set(name, 'binary');
-      warnings.push(
-        `${name} had type ${old} and was loaded as ${type}, so it is shown as bytes; ` +
-          `if all of it is ${type} now, set that with cellar types`,
-      );
-    } else {
-      changes.set(name, type);
-      warnings.push(`${name} had type ${old} and has ${type} now; older cells are shown as bytes`);
-    }
   }
-  return { changes, warnings };
+  return changes;
 }
-
-/** Old cells of another length show as bytes, but Flink reads all row keys with one type. */
-const mayMisread = (name: string, old: ValueType, type: ValueType): boolean =>
-  name === ROW_KEY_NAME || old === 'binary' || sizeOfType(old) === sizeOfType(type);

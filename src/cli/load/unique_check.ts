@@ -5,7 +5,7 @@
 import { LATEST, equalBytes, mapKeyOf } from '../../base/cell/index.ts';
 import type { IndexEntries, IndexedColumn, SteadyReads } from '../../base/model/index.ts';
 import { checkedRecords } from '../../base/records/index.ts';
-import { ByteMap } from './byte_map.ts';
+import { ByteMap, type Budget } from './byte_map.ts';
 import { findValue, type LinePut } from './line_put.ts';
 import { NewestVersions, type Versions } from './newest_versions.ts';
 
@@ -33,14 +33,10 @@ export class UniqueCheck {
   readonly #columns: readonly IndexedColumn[];
   readonly #records: NewestVersions;
 
-  constructor(indexes: readonly IndexEntries[], reads: SteadyReads) {
-    this.#indexes = indexes.map((entries) => new UniqueIndex(entries, reads));
+  constructor(indexes: readonly IndexEntries[], reads: SteadyReads, budget: Budget) {
+    this.#indexes = indexes.map((entries) => new UniqueIndex(entries, reads, budget));
     this.#columns = indexes.flatMap(({ columns }) => columns);
-    this.#records = new NewestVersions(this.#columns, reads);
-  }
-
-  get isFull(): boolean {
-    return this.#records.isFull;
+    this.#records = new NewestVersions(this.#columns, reads, budget);
   }
 
   /** Reads the records of the next puts, and the entries that they will probably take. */
@@ -109,11 +105,12 @@ class UniqueIndex {
   readonly entries: IndexEntries;
   readonly #reads: SteadyReads;
   /** The holders of the entries that those lines have taken or given up. */
-  readonly #holders = new ByteMap();
+  readonly #holders: ByteMap;
   /** The table's holders, for the lines that were last read ahead. */
   readonly #storedHolders = new Map<string, Uint8Array | null>();
 
-  constructor(entries: IndexEntries, reads: SteadyReads) {
+  constructor(entries: IndexEntries, reads: SteadyReads, budget: Budget) {
+    this.#holders = new ByteMap(budget);
     this.entries = entries;
     this.#reads = reads;
   }

@@ -14,6 +14,7 @@ import type {
 } from '../../base/model/index.ts';
 import { steadyReadsOf } from '../../base/records/index.ts';
 import { bypassError, findDeletedPut, findTtlOverwrite } from '../../core/engine/index.ts';
+import type { Budget } from './byte_map.ts';
 import { findValue, isOf, type LinePut } from './line_put.ts';
 import { NewestVersions, type Version, type Versions } from './newest_versions.ts';
 
@@ -29,7 +30,12 @@ export class VersionCheck {
   readonly #columns: readonly CheckedColumn[];
   readonly #records: NewestVersions;
 
-  constructor(table: PortableTable, { families }: TableSchema, indexes: readonly IndexEntries[]) {
+  constructor(
+    table: PortableTable,
+    { families }: TableSchema,
+    indexes: readonly IndexEntries[],
+    budget: Budget,
+  ) {
     this.#table = table;
     this.#columns = indexes.flatMap((entries) =>
       entries.columns.map((column) => {
@@ -39,11 +45,7 @@ export class VersionCheck {
         return { ...column, entries, keepDeletedCells, ttlMs };
       }),
     );
-    this.#records = new NewestVersions(this.#columns, steadyReadsOf(table, undefined));
-  }
-
-  get isFull(): boolean {
-    return this.#records.isFull;
+    this.#records = new NewestVersions(this.#columns, steadyReadsOf(table, undefined), budget);
   }
 
   /** Returns whether the rules could refuse one of these puts. */

@@ -5,6 +5,7 @@ import {
   decodeValue,
   fitsType,
   misfitText,
+  sizedTypeIn,
   typeOfColumn,
 } from '../../base/model/index.ts';
 import { TypedText, codecs, hasCodecs, valueText } from '../../base/model/index.ts';
@@ -27,13 +28,11 @@ export type Format = (typeof FORMATS)[number];
 export class CellStyle {
   /** The table's own types, for output that a person reads. The constructor's types win. */
   hints: ColumnTypes = new Map();
-  /** The fields of a typed table for which `noteEmpty` was called. */
-  readonly emptyFields: Set<string> = new Set();
   /** Set for --typed, once the types are read. */
   typedText: TypedText | null = null;
   /** Set once the types are read, if the table's records expire as a whole. */
   expiry: ExpiryRule | null = null;
-  #fields: SavedTypes['fields'] = new Map();
+  #saved: SavedTypes | null = null;
   #key: KeyText | null = null;
   readonly #printer: Printer;
   readonly #types: ReadonlyMap<string, ValueType>;
@@ -48,8 +47,8 @@ export class CellStyle {
 
   /** Uses a table's types on a terminal. Scripts read a pipe, so there only --typed and a typed table's `table` do. */
   useTypes(saved: SavedTypes, format: Format = 'cells', isTyped: boolean = false): void {
-    const { columns, fields, key } = saved;
-    this.#fields = fields;
+    const { columns, key } = saved;
+    this.#saved = saved;
     if (isTyped) this.typedText = typedTextOf(saved);
     if (format === 'csv' || format === 'jsonl') return;
     if (!isTyped && !this.#printer.isForPerson && !(format === 'table' && hasCodecs(saved))) return;
@@ -57,9 +56,11 @@ export class CellStyle {
     this.#key = key;
   }
 
-  /** Notes that an empty value of this column was printed like an absent one. */
-  noteEmpty(name: string): void {
-    if (this.#fields.has(name)) this.emptyFields.add(name);
+  /** Returns the table's type for a column, if that is a number, a boolean or a date. */
+  sizedType(family: string, qualifier: Uint8Array): ValueType | undefined {
+    return this.#saved === null
+      ? undefined
+      : sizedTypeIn(this.#saved, columnName(family, qualifier));
   }
 
   /** Returns the text of a row key: its parts, or else `plain`, which is the text of its bytes. */

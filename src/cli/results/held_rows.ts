@@ -2,7 +2,7 @@
 import { IoException } from '../../io/index.ts';
 import type { Env, FileHandle } from '../../io/index.ts';
 
-/** The rows from which a header takes its columns and their widths. */
+/** The rows from which a header takes the order of its columns, and their widths. */
 export const HEADER_ROWS = 1000;
 export const HELD_BYTES_MAX: number = 8 * 1024 * 1024;
 
@@ -27,6 +27,8 @@ export class HeldRows<Row> {
   #file: FileHandle | null = null;
   #folder: string | null = null;
   #mayWrite: boolean;
+  /** Half of the free space, because the output or a store may need the same disk. */
+  #fileBytesMax = Infinity;
   #count = 0;
 
   /** The caller must call `close`. */
@@ -38,6 +40,11 @@ export class HeldRows<Row> {
 
   get count(): number {
     return this.#count;
+  }
+
+  /** Whether the file takes no more rows, and too many are in memory. */
+  get isFull(): boolean {
+    return this.#bytes > 4 * HELD_BYTES_MAX;
   }
 
   /** Adds a row. Returns a promise, which the caller must await, if it writes to the file. */
@@ -86,6 +93,7 @@ export class HeldRows<Row> {
     }
     this.#writes.push(encoded.map(({ length }) => length));
     this.#fileBytes += bytes.length;
+    this.#mayWrite = this.#fileBytes < this.#fileBytesMax;
     this.#rows = [];
     this.#bytes = 0;
   }
@@ -93,6 +101,7 @@ export class HeldRows<Row> {
   /** Removes the file's name at once, so that nothing stays however the process ends. */
   async #create(): Promise<FileHandle> {
     this.#folder = await this.#env.newTempFolder!();
+    this.#fileBytesMax = ((await this.#env.fs.freeBytes?.(this.#folder)) ?? Infinity) / 2;
     this.#file = await this.#env.fs.open(`${this.#folder}/rows`, 'create');
     await this.#removeFolder();
     return this.#file;

@@ -1,7 +1,6 @@
 /** Lays named values out as lines of CSV or of JSON. */
-import type { ShownValue } from '../../base/model/index.ts';
+import { DoNotRetryIOException, type ShownValue } from '../../base/model/index.ts';
 import { csvField, csvLine } from '../../base/text/index.ts';
-import { UsageError } from '../runtime/context.ts';
 import { escapeJsonControls, toJson } from '../runtime/output.ts';
 
 /** The name of a value. The format notes in it where that value goes, so reuse it for each row. */
@@ -28,21 +27,30 @@ export interface LineFormat {
   take(): string;
 }
 
-/** Adding a value throws UsageError if the header lacks its name. */
+/** A new name gets the next column. After `closeHeader`, adding its value throws DoNotRetryIOException. */
 export class CsvLines implements LineFormat {
-  readonly header: string;
-  readonly #places: ReadonlyMap<string, number>;
-  readonly #fields: string[];
+  readonly #places = new Map<string, number>();
+  readonly #fields: string[] = [];
+  #isClosed = false;
 
   constructor(names: readonly string[]) {
-    const distinct = [...new Set(names)];
-    this.header = csvLine(distinct);
-    this.#places = new Map(distinct.map((name, place) => [name, place]));
-    this.#fields = distinct.map(() => '');
+    for (const name of names) this.#placeOf(name);
   }
 
+  /** The number of columns up to now. */
+  get width(): number {
+    return this.#fields.length;
+  }
+
+  /** Returns the header without its end. */
+  closeHeader(): string {
+    this.#isClosed = true;
+    return csvLine([...this.#places.keys()]);
+  }
+
+  /** An empty value has quotes, and an absent one has none. */
   add(heading: Heading, { text }: ShownValue): void {
-    this.addBare(heading, csvField(text));
+    this.addBare(heading, csvField(text) || '""');
   }
 
   addPlain(heading: Heading, text: string): void {
@@ -64,10 +72,14 @@ export class CsvLines implements LineFormat {
   #placeOf(name: string): number {
     const place = this.#places.get(name);
     if (place !== undefined) return place;
-    throw new UsageError(
-      `column ${name} first appears after the CSV header was printed; ` +
-        'name every column with --columns, or use --format jsonl',
-    );
+    if (this.#isClosed) {
+      throw new DoNotRetryIOException(
+        `the CSV is incomplete: column ${name} appeared after the header, for which the temporary folder could not keep all rows. ` +
+          'Set TMPDIR to a folder with more space, name every column with --columns, or use --format jsonl',
+      );
+    }
+    this.#places.set(name, this.width);
+    return this.#fields.push('') - 1;
   }
 }
 

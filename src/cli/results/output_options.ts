@@ -1,6 +1,5 @@
 /** `--format`, `--typed` and `--as` of `get` and `scan`. */
 import { Option, type Command } from 'commander';
-import { fromStringBinary, reversibleText } from '../../base/cell/index.ts';
 import { VALUE_TYPES, type SavedTypes, type ValueType } from '../../base/model/index.ts';
 import { FORMATS, cellPrinter } from './cell_output.ts';
 import type { CellPrinter, CellStyle, Format } from './cell_output.ts';
@@ -64,7 +63,5 @@ export function resultPrinter(
       columns.length === 0 && (flags.filter ?? flags.ts ?? flags.timeRange) === undefined;
     return typedPrinter(printer, format, style, isWhole ? null : columns, env);
   }
-  const named = columns.filter((name) => name.includes(':'));
-  const names = named.map((name) => reversibleText(fromStringBinary(name)));
-  return rowPrinter(printer, format, style, names, env);
+  return rowPrinter(printer, format, style, columns, env);
 }

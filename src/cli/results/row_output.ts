@@ -1,16 +1,19 @@
 /** The formats of `get` and `scan` that print a row, or a bare value, a line. */
-import { exactText } from '../../base/cell/index.ts';
-import { Result } from '../../base/model/index.ts';
+import { exactText, fromStringBinary, reversibleText } from '../../base/cell/index.ts';
 import type { Cell } from '../../base/model/index.ts';
 import type { CellPrinter, CellStyle } from './cell_output.ts';
-import { HEADER_ROWS, HeldRows, type RowCodec, type TempEnv } from './held_rows.ts';
-import { CsvLines, JsonLines } from './line_formats.ts';
+import { CsvOutput } from './csv_output.ts';
+import type { TempEnv } from './held_rows.ts';
+import { JsonLines } from './line_formats.ts';
 import { TypedRows, UntypedRows, type RowValues } from './row_values.ts';
 import { TablePrinter } from './table_output.ts';
 import { WholeRows } from './whole_rows.ts';
 import type { Printer } from '../runtime/output.ts';
 
-/** Returns a printer of `format`. `columns` are those that the read names, as `family:qualifier`. */
+const isColumn = (name: string): boolean => name.includes(':');
+const namesAll = (names: readonly string[]): boolean => names.length > 0 && names.every(isColumn);
+
+/** Returns a printer of `format`. `columns` are the families and columns that the read names. */
 export function rowPrinter(
   printer: Printer,
   format: 'table' | 'csv' | 'jsonl' | 'value',
@@ -18,8 +21,10 @@ export function rowPrinter(
   columns: readonly string[],
   env: TempEnv,
 ): CellPrinter {
-  if (format === 'table') return new TablePrinter(printer, style, columns, env);
-  if (format !== 'value') return linePrinter(printer, format, new UntypedRows(style, columns), env);
+  const names = columns.filter(isColumn).map((name) => reversibleText(fromStringBinary(name)));
+  if (format === 'table') return new TablePrinter(printer, style, names, env);
+  if (format !== 'value')
+    return linePrinter(printer, format, new UntypedRows(style, names), namesAll(columns), env);
   const text = (cell: Cell): string =>
     String(style.typed(cell) ?? style.hinted(cell) ?? exactText(cell.value));
   return {
@@ -44,6 +49,7 @@ export function typedPrinter(
     printer,
     format,
     style.typedText && new TypedRows(style.typedText, style.expiry, columns),
+    namesAll(columns ?? []),
     env,
   );
 }
@@ -53,51 +59,32 @@ function linePrinter(
   printer: Printer,
   format: 'csv' | 'jsonl',
   values: RowValues | null,
+  hasAllNames: boolean,
   env: TempEnv,
 ): CellPrinter {
   const rows = new WholeRows();
-  const held = new HeldRows(env, PACKED_ROWS);
-  let lines: CsvLines | JsonLines | null = format === 'jsonl' ? new JsonLines() : null;
-  const printAll = async (all: readonly Result[]): Promise<boolean> => {
-    for (const row of all) {
-      values!.addTo(lines!, row);
-      printer.line(format === 'csv' ? printer.text(lines!.take()) : lines!.take());
-      // The text of many large rows might not fit the heap.
-      if (printer.isFull && !(await printer.flush())) return false;
-    }
-    return true;
-  };
+  const csv = values && format === 'csv' ? new CsvOutput(printer, values, hasAllNames, env) : null;
+  const json = new JsonLines();
+  let isInterrupted = false;
   return {
     begin: () => undefined,
     print: (result) => rows.add(result),
-    end: () => rows.end(),
+    end(count) {
+      rows.end();
+      isInterrupted = count === null;
+    },
     async drain() {
       if (values === null) return true;
-      if (lines === null) {
-        for (const row of rows.ready.splice(0, HEADER_ROWS - held.count)) {
-          values.noteNames(row);
-          await held.add(row);
-        }
-        if (held.count < HEADER_ROWS && !rows.hasEnded) return true;
-        lines = new CsvLines(values.names());
-        printer.line(printer.text(lines.header));
-        for await (const part of held.take()) if (!(await printAll(part))) return false;
-        await held.close();
+      const ready = rows.ready.splice(0);
+      if (csv !== null) return !isInterrupted && csv.print(ready, rows.hasEnded);
+      for (const row of ready) {
+        values.addTo(json, row);
+        printer.line(json.take());
+        // The text of many large rows might not fit the heap.
+        if (printer.isFull && !(await printer.flush())) return false;
       }
-      return (await printAll(rows.ready.splice(0))) && printer.flushIfFull();
+      return printer.flushIfFull();
     },
-    close: () => held.close(),
+    close: async () => csv?.close(),
   };
 }
-
-/** A whole row as its number of cells, a u32, and its packed cells. */
-const PACKED_ROWS: RowCodec<Result> = {
-  sizeOf: ({ byteLength }) => byteLength,
-  encode({ size, packed }) {
-    const bytes = Buffer.allocUnsafe(4 + packed.length);
-    bytes.writeUInt32LE(size);
-    bytes.set(packed, 4);
-    return bytes;
-  },
-  decode: (bytes) => new Result(bytes, 4, bytes.length, bytes.readUInt32LE(), false),
-};

@@ -1,10 +1,17 @@
 /** The names and values of a row in CSV and JSON lines, with and without `--typed`. */
-import { ROW_LENGTH_SIZE, reversibleText } from '../../base/cell/index.ts';
+import {
+  ROW_LENGTH_SIZE,
+  asText,
+  escapeBytes,
+  reversibleText,
+  toStringBinary,
+} from '../../base/cell/index.ts';
 import {
   InPlaceReader,
   TYPED_KEY,
   canonicalName,
   columnName,
+  fitsType,
   isoText,
 } from '../../base/model/index.ts';
 import type {
@@ -13,15 +20,16 @@ import type {
   ShownColumn,
   ShownValue,
   TypedText,
+  ValueType,
 } from '../../base/model/index.ts';
 import { findRecord, type ExpiryRule } from '../../base/records/index.ts';
 import { toJson } from '../runtime/output.ts';
 import { jsonValue, type CellStyle } from './cell_output.ts';
-import { CsvLines, Heading, type LineFormat } from './line_formats.ts';
+import { Heading, type LineFormat } from './line_formats.ts';
 import { RowCells } from './row_cells.ts';
 
 export interface RowValues {
-  /** Notes the names that a whole row adds to the header of a CSV. */
+  /** Notes the names of a whole row, which then have their usual order in the header of a CSV. */
   noteNames(row: Result): void;
   /** Returns the header for the noted rows. A name may repeat. */
   names(): string[];
@@ -32,12 +40,18 @@ export interface RowValues {
 export const untypedName = (family: string, qualifier: Uint8Array): string =>
   `${family}:${reversibleText(qualifier)}`;
 
+/** Escapes the spaces for which `load` would take a name for a person's heading, or would trim it. */
+const dumpedName = (name: string): string =>
+  name.replaceAll(/(?<=^[^:]*:?)\s|\s$/g, (space) => escapeBytes(Buffer.from(space)));
+
 interface UntypedColumn {
   readonly family: string;
   readonly qualifier: Uint8Array;
   readonly heading: Heading;
   /** `--as` names it. */
   readonly hasType: boolean;
+  /** The table's type, if `load` would read words in it. */
+  readonly sizedType: ValueType | undefined;
 }
 
 export class UntypedRows implements RowValues {
@@ -50,11 +64,12 @@ export class UntypedRows implements RowValues {
   /** `named` are the columns that the read names. */
   constructor(style: CellStyle, named: readonly string[]) {
     this.#style = style;
-    this.#named = named;
+    this.#named = named.map(dumpedName);
     this.#cells = new RowCells((family, qualifier) => ({
       family,
       qualifier,
-      heading: new Heading(untypedName(family, qualifier)),
+      heading: new Heading(dumpedName(untypedName(family, qualifier))),
+      sizedType: style.sizedType(family, qualifier),
       hasType: style.hasType(family, qualifier),
     }));
   }
@@ -74,10 +89,8 @@ export class UntypedRows implements RowValues {
     const reader = new InPlaceReader(row);
     if (!addPlainKey(line, this.#key, reader)) line.add(this.#key, shownBytes(row.row));
     for (let i = 0; i < cells.columns.length; i++) {
-      const { family, qualifier, heading, hasType } = cells.columns[i]!;
+      const { family, qualifier, heading, hasType, sizedType } = cells.columns[i]!;
       const length = cells.lengths[i]!;
-      if (length === 0 && line instanceof CsvLines)
-        this.#style.noteEmpty(columnName(family, qualifier));
       if (hasType) {
         const value = this.#style.typed({
           row: row.row,
@@ -87,6 +100,10 @@ export class UntypedRows implements RowValues {
           value: cells.value(i),
         });
         line.add(heading, { text: String(value), json: toJson(jsonValue(value)) });
+      } else if (sizedType !== undefined) {
+        const bytes = cells.value(i);
+        const mayBeWords = asText(bytes) !== null || !fitsType(bytes, sizedType);
+        line.add(heading, shownText(mayBeWords ? escapeBytes(bytes) : toStringBinary(bytes)));
       } else if (!addPlainText(line, heading, reader, cells.starts[i]!, length)) {
         line.add(heading, shownBytes(cells.value(i)));
       }
@@ -94,10 +111,8 @@ export class UntypedRows implements RowValues {
   }
 }
 
-function shownBytes(bytes: Uint8Array): ShownValue {
-  const text = reversibleText(bytes);
-  return { text, json: JSON.stringify(text) };
-}
+const shownText = (text: string): ShownValue => ({ text, json: JSON.stringify(text) });
+const shownBytes = (bytes: Uint8Array): ShownValue => shownText(reversibleText(bytes));
 
 export class TypedRows implements RowValues {
   readonly #text: TypedText;

@@ -11,14 +11,12 @@ import {
   familyOfName,
   fieldTypeIn,
   hasCodecs,
-  fitsType,
   isOnlyEscapes,
   readIndexes,
   readSavedTypes,
   scanOfRecords,
   unreadyIndexesOf,
-  shownTypeOf,
-  sizeOfType,
+  sizedTypeIn,
   splitColumn,
 } from '../../base/model/index.ts';
 import type {
@@ -140,34 +138,27 @@ export class TableTypes {
   };
 
   /**
-   * Returns a cell of `put`. A declared number, boolean or date is encoded, and so is the value of
-   * any field that is given by its name, unless it is written as `\xNN`.
+   * Returns a cell of `put`. A number, boolean or date is encoded by its column's type, and so is the
+   * value of any field that is given by its name, unless it is written as `\xNN`.
    * Throws UsageError or IllegalArgumentException if the table's program could not read the cell.
    */
   cell(row: Uint8Array, word: string, text: string): CellInput {
     const column = this.column(word);
     const isByName = column !== word;
     const { family, qualifier } = splitColumn(parseColumn(column));
-    const codec = fieldTypeIn(this.saved, columnName(family, qualifier)) ?? 'binary';
-    const type = shownTypeOf(codec);
-    const isWord = sizeOfType(type) !== null && !text.includes('\\x');
-    // Scripts pass the bytes that `scan` printed, such as ABCD for an int, to a table of `saveTypes`.
-    const isBytes = !isWord || !(this.saved.isDeclared || isByName);
+    const name = columnName(family, qualifier);
+    const type = text.includes('\\x') ? undefined : sizedTypeIn(this.saved, name);
     let value: Uint8Array;
     try {
-      if (!isBytes) value = encodeShown(text, type);
-      else value = isByName ? encodeUnsized(text, codec) : fromStringBinary(text);
+      if (type !== undefined) value = encodeShown(text, type);
+      else if (isByName) value = encodeUnsized(text, fieldTypeIn(this.saved, name) ?? 'binary');
+      else value = fromStringBinary(text);
     } catch (cause) {
-      throw new UsageError(`column ${word}: ${(cause as Error).message}`, { cause });
+      const remedy = type === undefined ? '' : '; if you mean bytes, write them as \\xNN';
+      throw new UsageError(`column ${word}: ${(cause as Error).message}${remedy}`, { cause });
     }
     const cell = { family, qualifier, value };
-    const remedy = isWord && isBytes ? '; write its bytes as \\xNN, or use load --typed' : '';
-    new RecordCheck(this.saved, remedy).checkValues(row, [cell]);
-    if (isWord && isBytes && !fitsType(value, type)) {
-      this.#context.warn(
-        `column ${column}: '${text}' is stored as text, not as that ${type}${remedy}`,
-      );
-    }
+    new RecordCheck(this.saved).checkValues(row, [cell]);
     return cell;
   }
 

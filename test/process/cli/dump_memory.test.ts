@@ -1,5 +1,5 @@
-/** A dump holds few rows in memory, although its header waits for the first thousand. */
-import { execFileSync, spawn } from 'node:child_process';
+/** A dump holds few rows in memory, although its header waits for the last one. */
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readlinkSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
@@ -32,7 +32,7 @@ test('a CSV of documents needs less heap than it has bytes', async () => {
 describe('rows that wait in a temporary file', () => {
   const KEYS = Array.from({ length: 1100 }, (_, i) => `r${1000 + i}`);
   const bodyOf = (key: string): string => key.repeat(key === 'r1500' ? 4001 : 4000);
-  /** Only the last row that the header waits for has this column. */
+  /** Only the last row of a table's first page has this column. */
   const noteOf = (key: string): string => (key === 'r1999' ? 'last' : '');
 
   /** Returns the arguments of a scan of 22 MB, and an empty folder for its temporary files. */
@@ -50,7 +50,7 @@ describe('rows that wait in a temporary file', () => {
   const envWith = (temp: string) => ({ ...process.env, TMPDIR: temp, TEMP: temp });
 
   const LINES: Record<string, string[]> = {
-    csv: ['row,f:a,f:body', ...KEYS.map((key) => `${key},${noteOf(key)},${bodyOf(key)}`)],
+    csv: ['row,f:body,f:a', ...KEYS.map((key) => `${key},${bodyOf(key)},${noteOf(key)}`)],
     table: [
       'ROW    f:a   f:body',
       ...KEYS.slice(0, 1000).map((key) => `${key}  ${noteOf(key).padEnd(4)}  ${bodyOf(key)}`),
@@ -69,6 +69,22 @@ describe('rows that wait in a temporary file', () => {
       expect(LINES[format]!.findIndex((line, i) => line !== lines[i])).toBe(-1);
     }
     expect(readdirSync(temp)).toEqual([]);
+  });
+
+  test('without a temporary folder, only a column after the rows in memory fails a CSV', async () => {
+    const { args, temp } = await prepare('csv');
+    const put = async (keys: string[], values: Record<string, string>): Promise<void> => {
+      await using db = await open(args.at(-1));
+      for (const key of keys) await db.table('t').put(key, values);
+    };
+    const scan = (folder: string) =>
+      spawnSync(process.execPath, args, { env: envWith(folder), maxBuffer: Infinity });
+    await put(['s', 't', 'u', 'v'], { 'f:body': 'x'.repeat(5_000_000) });
+    expect(scan(`${temp}/absent`).stdout.equals(scan(temp).stdout)).toBe(true);
+    await put(['w'], { 'f:late': 'v' });
+    const { status, stderr } = scan(`${temp}/absent`);
+    expect([status, stderr.toString()]).toEqual([1, expect.stringContaining('Set TMPDIR')]);
+    expect(scan(temp).status).toBe(0);
   });
 
   test.runIf(existsSync('/proc/self/fd')).each([

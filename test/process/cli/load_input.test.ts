@@ -1,4 +1,4 @@
-/** `cellar load` of pipes, and of more keys than it remembers. */
+/** `cellar load` of pipes. */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -6,8 +6,6 @@ import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { readSavedTypes } from '../../../src/base/model/index.ts';
-import { NamedRows } from '../../../src/cli/load/named_fields.ts';
 import { words } from '../../support/cli.ts';
 
 const CLI = new URL('../../../dist/cli/main.cjs', import.meta.url).pathname;
@@ -34,17 +32,4 @@ test('a refusal does not wait for the end of a pipe', async () => {
   await writer.write('one\tfield\ttoo many\n'.repeat(3));
   expect((await once(child, 'exit'))[0]).toBe(1);
   await writer.close();
-});
-
-test('a warning says from where on repeated keys are not looked for', () => {
-  const context = { defaultFamily: () => 'f', saved: readSavedTypes(null), conventions: null };
-  const source = { name: 'f.csv', names: ['id', 'v'], separator: ',' };
-  const warnings = [];
-  const rows = new NamedRows(source, { rowSeparator: '|' }, context, (one) => warnings.push(one));
-  const add = (key, line) => rows.toPut({ names: source.names, texts: [String(key), 'x'] }, line);
-  for (let line = 1; line <= 1_000_000; line++) add(line, line);
-  expect(warnings).toEqual([]);
-  for (const line of [1_000_001, 1_000_002]) add('twice', line);
-  expect(warnings).toEqual([expect.stringMatching(/^repeated row keys .* from 1000001 on/)]);
-  expect(() => add(7, 1_000_003)).toThrow('repeats line 7');
 });

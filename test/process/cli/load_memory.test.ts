@@ -1,4 +1,4 @@
-/** The check of a file at its limit of a million records, in a heap that is enough for the load. */
+/** The check of a file of over a million records, in a heap that is enough for the load. */
 import { spawnSync } from 'node:child_process';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
@@ -9,12 +9,8 @@ const RECORDS = 1_000_000;
 const TIMEOUT_MS = 600_000;
 const { text } = codecs;
 
-function load(
-  folder: string,
-  flags: string[] = [],
-  heapMib = 128,
-): { status: number | null; stderr: string } {
-  const command = ['dist/cli/main.cjs', 'load', 'users', `${folder}/f.csv`, '--typed', ...flags];
+function load(folder: string, heapMib = 128): { status: number | null; stderr: string } {
+  const command = ['dist/cli/main.cjs', 'load', 'users', `${folder}/f.csv`, '--typed'];
   const args = [`--max-old-space-size=${heapMib}`, ...command, '--data', `${folder}/store`];
   return spawnSync(process.execPath, args, { encoding: 'utf8' });
 }
@@ -41,63 +37,35 @@ async function prepareUsers(hasRows: boolean): Promise<string> {
   return folder;
 }
 
-test.each([
-  {
-    records: RECORDS / 4,
-    heapMib: 64,
-    hasRows: false,
-    login: 'login-5',
-    holder: 'user-1000000005',
-  },
-  { records: RECORDS, heapMib: 128, hasRows: true, login: 'root', holder: 'root' },
-])(
-  'a duplicate after $records records is refused in $heapMib MiB (table has rows: $hasRows)',
-  async ({ records, heapMib, hasRows, login, holder }) => {
-    const folder = await prepareUsers(hasRows);
+test(
+  'a duplicate in a large file for an empty table is refused in 64 MiB',
+  async () => {
+    const records = RECORDS / 4;
+    const folder = await prepareUsers(false);
     writeLines(folder, records, userLine);
-    appendFileSync(`${folder}/f.csv`, `user-last,last@example.org,${login}\n`);
-    const { status, stderr } = load(folder, [], heapMib);
+    appendFileSync(`${folder}/f.csv`, 'user-last,last@example.org,login-5\n');
+    const { status, stderr } = load(folder, 64);
     expect(stderr).toContain('has 1 bad line(s)');
-    expect(stderr).toMatch(new RegExp(`f\\.csv:${records + 2}: .*${holder}`));
-    expect(stderr).not.toContain('against the unique indexes');
+    expect(stderr).toMatch(new RegExp(`f\\.csv:${records + 2}: .*user-1000000005`));
     expect(status).toBe(1);
   },
   TIMEOUT_MS,
 );
 
-/** Returns the first line that the check has left out, according to its message. */
-const firstUnchecked = (stderr: string, against: string): number =>
-  Number(new RegExp(`checked against ${against}.*the lines from (\\d+) on`).exec(stderr)?.[1]);
-
 test(
-  'a refusal says that the check of the unique indexes has ended early',
+  'a key and a unique value that repeat after a million records are refused',
   async () => {
     const folder = await prepareUsers(true);
-    appendFileSync(`${folder}/f.csv`, 'user-first,first@example.org,root\n');
     writeLines(folder, RECORDS + 50_000, userLine);
-    const { stderr } = load(folder);
-    expect(stderr).toContain('f.csv:2: ');
-    expect(firstUnchecked(stderr, 'the unique indexes')).toBeGreaterThan(RECORDS + 2);
-  },
-  TIMEOUT_MS,
-);
-
-test(
-  'a refusal says that the check of other versions has ended early',
-  async () => {
-    const folder = scratchFolder();
-    const db = await open(`${folder}/store`);
-    const families = [{ name: 'd', KEEP_DELETED_CELLS: true }];
-    await db.admin.createTable({ name: 'users', families });
-    const indexes = { byLogin: { on: ['login' as const] } };
-    const users = await declareTable(db, { name: 'users', fields: { login: text }, indexes });
-    await users.put('root', { login: 'root' });
-    await db.close();
-    writeFileSync(`${folder}/f.csv`, 'id,login\nuser-first,one,too many\n');
-    writeLines(folder, RECORDS + 50_000, (i) => `user-${i},login-${i}`);
-    const { stderr } = load(folder, ['--ts', '1000']);
-    expect(stderr).toContain('f.csv:2: ');
-    expect(firstUnchecked(stderr, 'the other versions')).toBeGreaterThan(RECORDS + 2);
+    appendFileSync(
+      `${folder}/f.csv`,
+      `${userLine(RECORDS + 40_000)}\nlast,last@example.org,root\n`,
+    );
+    const { status, stderr } = load(folder);
+    expect(stderr).toContain('has 2 bad line(s)');
+    expect(stderr).toContain(`repeats line ${RECORDS + 40_002}`);
+    expect(stderr).toMatch(new RegExp(`f\\.csv:${RECORDS + 50_003}: .*root`));
+    expect(status).toBe(1);
   },
   TIMEOUT_MS,
 );

@@ -239,13 +239,6 @@ describe('with --columns', () => {
     expect(rows![0]).toEqual({ row: 'u1', 'f:n': value });
   });
 
-  test('a header that contradicts the columns is warned of', async () => {
-    expect(await load('id,note,name\nu1,a,b\n', COLUMNS)).toMatchObject({
-      stderr: expect.stringContaining("the header has 'note' as field 2, but --columns as field 3"),
-      rows: [{ 'f:name': 'a', 'f:note': 'b' }],
-    });
-  });
-
   test('--strict loads nothing if a line is bad', async () => {
     const ran = await load(`${CLEAN}u3,a,b,c\n`, `${COLUMNS} --strict --batch 1`, '-');
     expect(ran).toMatchObject({

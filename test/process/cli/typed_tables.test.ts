@@ -55,46 +55,46 @@ test.for(TARGETS)('on $name', TIMEOUT, async ({ start }) => {
   }
   const copy = await declareTable(db, { name: `${target.prefix}_copy`, key, fields });
   await target.cli.writeFile('/a.csv', (await target.run('scan @ --format csv')).stdout);
-  expect(await target.run('load @_copy /a.csv')).toMatchObject({
-    status: 1,
-    stderr: expect.stringContaining('--typed'),
-  });
-  await target.ok('load @_copy /a.csv --typed');
+  await target.ok('load @_copy /a.csv');
   expect(await copy.scan().toArray()).toEqual(await table.scan().toArray());
   await target.ok('delete @ [web,1]');
   expect(await table.count()).toBe(2);
 });
 
-test.for(TARGETS)('scripts keep working after saveTypes, on $name', TIMEOUT, async ({ start }) => {
-  await using target = await start();
-  await using cluster = 'store' in target ? null : await connect(HBASE_URL);
-  const [db, name] = [cluster ?? target.store, target.prefix];
-  await db.admin.createTable({ name, families: ['f'] });
-  const columns = { 'f:at': codecs.date, 'f:n': codecs.int };
-  const table = typedTable(db.table(name), columns, { key });
-  await table.saveTypes(db.admin);
-  const saved = JSON.parse((await db.admin.describeTable(name)).attributes['CELLAR_TYPES']);
-  expect([saved.version, codecs.date.columnType]).toEqual([1, 'long']);
-  expect(await target.ok('types @')).toBe('f:at=long\nf:n=int\n');
-  await table.put(['web', 1], { 'f:at': new Date(0) });
-  expect(await target.ok('scan @ --prefix web --format table')).toMatch(/\[web, 1\] +1970-/);
+test.for(TARGETS)(
+  'commands follow the types of saveTypes, on $name',
+  TIMEOUT,
+  async ({ start }) => {
+    await using target = await start();
+    await using cluster = 'store' in target ? null : await connect(HBASE_URL);
+    const [db, name] = [cluster ?? target.store, target.prefix];
+    await db.admin.createTable({ name, families: ['f'] });
+    const columns = { 'f:at': codecs.date, 'f:n': codecs.int };
+    const table = typedTable(db.table(name), columns, { key });
+    await table.saveTypes(db.admin);
+    const saved = JSON.parse((await db.admin.describeTable(name)).attributes['CELLAR_TYPES']);
+    expect([saved.version, codecs.date.columnType]).toEqual([1, 'long']);
+    expect(await target.ok('types @')).toBe('f:at=long\nf:n=int\n');
+    await table.put(['web', 1], { 'f:at': new Date(0) });
+    expect(await target.ok('scan @ --prefix web --format table')).toMatch(/\[web, 1\] +1970-/);
 
-  await target.ok('put @ [web,5] n 1234');
-  expect(await table.get(['web', 5])).toEqual({ 'f:n': 1234 });
-  await target.ok('put @ [web,2] f:n ABCD');
-  expect((await target.run('put @ [web,3] f:n 1234')).stderr).toContain('stored as text');
-  expect((await target.run('put @ [web,3] f:n 5')).status).toBe(2);
-  expect(await table.get(['web', 2])).toEqual({ 'f:n': 0x41424344 });
-  expect(await table.get(['web', 3])).toEqual({ 'f:n': 0x31323334 });
-  await table.raw.put('meta', { 'f:other': 'v' });
-  expect((await target.run('count @ --prefix me')).stdout).toBe('1 row(s)\n');
+    await target.ok('put @ [web,5] n 1234');
+    expect(await table.get(['web', 5])).toEqual({ 'f:n': 1234 });
+    expect((await target.run('put @ [web,2] f:n ABCD')).status).toBe(2);
+    await target.ok('put @ [web,2] f:n \\x41BCD');
+    await target.ok('put @ [web,3] f:n 1234');
+    expect(await table.get(['web', 2])).toEqual({ 'f:n': 0x41424344 });
+    expect(await table.get(['web', 3])).toEqual({ 'f:n': 1234 });
+    await table.raw.put('meta', { 'f:other': 'v' });
+    expect((await target.run('count @ --prefix me')).stdout).toBe('1 row(s)\n');
 
-  // Release 0.3.0 saves another codec like this.
-  const CELLAR_TYPES = JSON.stringify({ ...saved, columns: { 'f:n': 'text' } });
-  await db.admin.alterTable({ name, METADATA: { CELLAR_TYPES } });
-  await target.ok('put @ [web,4] f:n hello');
+    // Release 0.3.0 saves another codec like this.
+    const CELLAR_TYPES = JSON.stringify({ ...saved, columns: { 'f:n': 'text' } });
+    await db.admin.alterTable({ name, METADATA: { CELLAR_TYPES } });
+    await target.ok('put @ [web,4] f:n hello');
 
-  await typedTable(table.raw, columns).saveTypes(db.admin);
-  await table.saveTypes(db.admin);
-  await target.ok('put @ plain f:n ABCD');
-});
+    await typedTable(table.raw, columns).saveTypes(db.admin);
+    await table.saveTypes(db.admin);
+    await target.ok('put @ plain f:n 7');
+  },
+);

@@ -19,7 +19,7 @@ async function loaded(flags = '--types n=int,price=double') {
 test('a terminal shows cells by the types of a load, and misfits as bytes', async () => {
   const { run, printed } = await loaded();
   expect(await printed('types t')).toBe('f:n=int\nf:price=double\n');
-  await run('put t 2 f:n 1234 f:price free');
+  await run('shell', false, "put 't', '2', 'f:n', '1234'\nput 't', '2', 'f:price', 'free'");
   expect(await printed('scan t --format table', true))
     .toBe(String.raw`ROW  f:n               f:name  f:price
 1    6                 tea     2.5
@@ -51,17 +51,16 @@ test('output that programs read is the same with and without types', async () =>
 });
 
 test.each([
-  ['--types n=int', 'int', /^warning: a.csv: f:price has type double, but was loaded as text/],
-  ['--types n=long,price=double', 'long', /f:n had type int and has long now/],
-  ['--types n=float,price=double', 'binary', /f:n had type int and was loaded as float/],
-  ['--types n=int,price=double', 'int', /^$/],
-])('a second load with %s leaves f:n as %s', async (flags, type, warning) => {
+  ['', 0],
+  ['--types n=int', 0],
+  ['--types n=long,price=double', 1],
+  ['--types n=float,price=double', 1],
+])("a second load with '%s' ends with %i, and leaves the types", async (flags, status) => {
   const { run, printed } = await loaded();
-  expect(await run(`load t a.csv ${flags}`)).toMatchObject({
-    status: 0,
-    stderr: expect.stringMatching(warning),
-  });
-  expect(await printed('types t')).toBe(`f:n=${type}\nf:price=double\n`);
+  const ran = await run(`load t a.csv ${flags}`);
+  expect([ran.status, ran.stderr === '']).toEqual([status, status === 0]);
+  expect(await printed('types t')).toBe('f:n=int\nf:price=double\n');
+  expect(await printed('get t 1 f:n f:price --format value', true)).toBe('6\n2.5\n');
 });
 
 test('a load into an emptied table replaces types, and a refused load sets none', async () => {

@@ -112,20 +112,27 @@ test.each(CASES)('an untyped dump has the stored bytes (map: %s) %s', async (has
   expect(lines.map((line) => read(JSON.parse(line)))).toEqual(stored);
 });
 
-test.each([
-  [999, 0],
-  [1000, 2],
-])('a CSV whose row %i has a new column exits with %i', async (late, status) => {
+test.each(['', '--typed'])('a CSV has the columns of its late rows: %s', async (flags) => {
   const cli = new CliHarness(open);
   const db = await open('store', { env: cli.env });
   await db.admin.createTable({ name: 't', families: ['f'] });
-  const put = (_, i) =>
-    db.table('t').put(`${10_000 + i}`, { [i === late ? 'f:late' : 'f:q']: 'v' });
-  await Promise.all(Array.from({ length: 1100 }, put));
+  const late = new Map([
+    [1000, 'f:z'],
+    [2999, 'f:a'],
+  ]);
+  const keys = Array.from({ length: 3000 }, (_, i) => `${10_000 + i}`);
+  await db
+    .table('t')
+    .batch(keys.map((put, i) => ({ put, values: { [late.get(i) ?? 'f:q']: 'v' } })));
   await db.close();
-  const ran = await cli.run(words('scan t --format csv'));
-  expect(ran.status).toBe(status);
-  expect(status === 0 ? ran.stdout : ran.stderr).toContain('f:late');
+  await cli.run(words('types t f=text'));
+  const { status, stdout } = await cli.run(words(`scan t --format csv ${flags}`));
+  const header = [flags === '' ? 'row' : '_row', 'f:q', 'f:z', 'f:a'];
+  const lines = keys.map((key, i) => [
+    key,
+    ...header.slice(1).map((name) => (name === (late.get(i) ?? 'f:q') ? 'v' : '')),
+  ]);
+  expect([status, parse(stdout)]).toEqual([0, [header, ...lines]]);
 });
 
 test('a date has the text that JavaScript gives it', async () => {

@@ -47,8 +47,6 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'A record with line ends in quotes': 'base/text/records.ts#RECORD_LENGTH_MAX',
   'Standard input or a pipe that is checked first': 'cli/load/source.ts#KEPT_BYTES_MAX',
   'Records among which the header is looked for': 'cli/load/header_row.ts#PREAMBLE_MAX',
-  'Keys that are checked for repeats': 'cli/load/named_fields.ts#KEYS_MAX',
-  'Records that are checked against a unique index': 'cli/load/named_fields.ts#KEYS_MAX',
   'Request memory of all protocols together':
     'protocol/budget/request_memory.ts#REQUEST_MEMORY_BYTES',
   'Actions of one batch': 'server/rpc/client_service/batch_room.ts#ACTIONS_MAX',

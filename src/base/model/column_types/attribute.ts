@@ -34,7 +34,7 @@
 import { toStringBinary, unescapedBytes } from '../../cell/string_binary.ts';
 import { partFormOf, type KeyPart } from './key_parts.ts';
 import { KeyText } from './key_text.ts';
-import { isValueType, type ValueType } from './values.ts';
+import { isValueType, sizeOfType, type ValueType } from './values.ts';
 
 /** Stored in tables: these never change. */
 export const TYPES_ATTRIBUTE = 'CELLAR_TYPES';
@@ -171,6 +171,13 @@ export function fixedTypeOf(saved: SavedTypes, name: string): ValueType | undefi
 export function mapsOfFamily({ fields, maps, owners }: SavedTypes, family: string): string[] {
   const isAlone = [...fields.keys()].every((name) => familyOfName(name) === family);
   return [...maps.keys()].filter((map) => (owners.has(map) ? owners.get(map) === family : isAlone));
+}
+
+/** Returns the type of a column, by its canonical name, if that is a number, a boolean or a date. */
+export function sizedTypeIn(saved: SavedTypes, name: string): ValueType | undefined {
+  const field = fieldTypeIn(saved, name);
+  const type = field === undefined ? typeOfColumn(saved.columns, name) : shownTypeOf(field);
+  return type !== undefined && sizeOfType(type) !== null ? type : undefined;
 }
 
 /** Returns whether a typed table has saved its codecs. */

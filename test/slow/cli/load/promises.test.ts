@@ -21,19 +21,20 @@ test('a remark beside a table does not make its row the header', async () => {
 });
 
 test.each([
-  ['code,country,\nno,Norway,\n,,\nde,Germany,check\nit,Italy,\n', '', 2],
-  ['Report,Sales\n\nid,a,b\nr,1,2\nq,1,2\n', '', 1],
-  ['Report,Sales,2024\nBy,Ann,Audit\n\nid,name,city,phone\nu1,a,b,\nu2,c,d,\nu3,e,f,9\n', '', 2],
+  ['code,country,\nno,Norway,\n,,\nde,Germany,check\nit,Italy,\n', '', 4],
+  ['Report,Sales\n\nid,a,b\nr,1,2\nq,1,2\n', '', 3],
+  ['Report,Sales,2024\nBy,Ann,Audit\n\nid,name,city,phone\nu1,a,b,\nu2,c,d,\nu3,e,f,9\n', '', 4],
   [
     'Bank,Owner,Total\nAB,Ann,12\n\nitem,day,sum,note\nrent,2024-01-02,5,\nfood,2024-01-03,7,\nfee,2024-01-04,,late\n',
     '',
-    2,
+    4,
   ],
-  ['x,y,z\nid,a,b\nr,1,2\n', '--key id', 1],
-])('lines with values above the header are counted: %j', async (text, flags, count) => {
+  ['x,y,z\nid,a,b\nr,1,2\n', '--key id', 2],
+])('lines with values above the header refuse the file: %j', async (text, flags, line) => {
   const ran = await load(text, flags);
-  expect(ran.status).toBe(0);
-  expect(ran.stderr).toContain(`${count} line(s) with values are left out, from line 1 on`);
+  expect(ran.status).toBe(1);
+  expect(ran.stderr).toContain(`give --header-line ${line} to leave out`);
+  expect(await load(text, `${flags} --header-line ${line}`)).toMatchObject({ status: 0 });
 });
 
 test('titles, labels and a given header need no warning', async () => {

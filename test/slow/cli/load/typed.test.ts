@@ -73,11 +73,6 @@ test.each([
   expect(await records()).toEqual(await records('source'));
 });
 
-test('scan warns of an empty value, which CSV cannot keep', async () => {
-  const { cli } = await store(undefined, [{ put: 'r', values: { text: '' } }]);
-  expect((await cli.run(words('scan source --format csv'))).stderr).toContain('d:text has empty');
-});
-
 const dates = (...texts) => texts.map((text) => new Date(text));
 
 test.each([
@@ -125,9 +120,9 @@ test.each([
   ['id,text,Text\na,b,c', 'are both d:text'],
   ['row,d:int\na,\\x00\\x00\\x00\\x01\nb,1234', /:3: column d:int: .*ambiguous/],
   ['row,d:text\na,\\xFF', ':2: column d:text'],
-  [column('int', ['1234']), /:2: column d:int: .*--typed/, ''],
+  [column('int', ['four']), ':2: column int', ''],
   [column('long', ['3']), ':2: column d:long', '--types long=double'],
-  ['r\t3', ':1: column d:int', '--columns HBASE_ROW_KEY,d:int'],
+  ['r\tfour', ':1: field 2', '--columns HBASE_ROW_KEY,d:int'],
 ])('%j is refused with %s', async (content, message, flags = '--typed') => {
   const { load, records } = await store();
   const { status, stderr } = await load(content, flags);

@@ -78,7 +78,7 @@ test('a line whose cell is refused is a bad line; the others of its batch are lo
     `a,1\n${'k'.repeat(32768)},2\nb,${'x'.repeat(10_485_760)}\nc,3\n`,
   );
   const ran = await harness.run(['load', 't', 'data.csv', ...COLUMNS]);
-  expect(ran.status).toBe(0);
+  expect(ran.status).toBe(1);
   expect(ran.stderr).toMatch(/^data\.csv:2: Row length 32768 is > 32767$/m);
   expect(ran.stderr).toMatch(/^data\.csv:3: Cell.* exceeds limit of 10485760 bytes$/m);
   expect(await countOf(harness)).toBe(2);
@@ -111,7 +111,7 @@ test.each([
 test('a line with every kind of field', () => {
   const roles = parseColumns('f:\\x01,HBASE_CELL_TTL,-,HBASE_ROW_KEY,HBASE_TS_KEY,g');
   const fields = ['v', '500', 'skipped', 'row', '77'].map((text) => Buffer.from(text));
-  const format = { roles, rowSeparator: new Uint8Array(0), skipEmpty: false, ts: 5n };
+  const format = { roles, types: [], rowSeparator: new Uint8Array(0), skipEmpty: false, ts: 5n };
   expect(lineToPut(fields, { ...format, columns: columnsOf(format.roles) })).toMatchObject({
     row: Buffer.from('row'),
     columns: [{ family: 'f', qualifier: Buffer.of(1) }, { family: 'g' }],
