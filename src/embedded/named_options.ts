@@ -46,7 +46,11 @@ const ROWS: Readonly<Record<NamedOption, Row>> = {
   autoCompact: ['bool', '', 'run compactions automatically'],
   closeCompactionMs: ['int', 'ms', 'how long a close waits for compactions'],
   tableDefaults: ['text', '', 'NAME=VALUE,…: settings of hbase-site.xml for all tables'],
-  acceptCoprocessors: ['bool', '', 'let a table name a coprocessor, which does not run'],
+  acceptCoprocessors: [
+    'bool',
+    '',
+    'let a table name a coprocessor, which does not run; by default not on a server',
+  ],
   historyRetentionMs: ['int', 'ms', 'how long overwritten and deleted cells stay readable'],
   historyBytesMax: [
     'int',

@@ -32,7 +32,7 @@ export function bindException(
   return new BindException(message, { host, port }, { cause: error });
 }
 
-/** A request named a path that the server does not allow. */
+/** The server does not admit a client, or does not allow a path that a request named. */
 export class AccessDeniedException extends StoreException {
   readonly code: string = 'AccessDeniedException';
   readonly retryable: boolean = false;

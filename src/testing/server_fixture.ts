@@ -4,7 +4,7 @@ import type { Connection } from '../base/model/index.ts';
 import { openEmbedded } from '../embedded/index.ts';
 import type { StoreConnection } from '../embedded/index.ts';
 import { RealFs, folderlessEnv } from '../io/index.ts';
-import { startServer, startServerWith } from '../server/index.ts';
+import { startServerWith } from '../server/index.ts';
 import type { RunningServer, ServerOptions } from '../server/index.ts';
 import { Layer } from './layer.ts';
 import { MarkedFixtures, SET_UP } from './marked_fixtures.ts';
@@ -54,11 +54,14 @@ export function serverFixture(hooks: TestHooks, options: ServerFixtureOptions = 
       layer = new Layer(db, { ownsStore: db === own });
       const fixtures = new MarkedFixtures(db, layer);
       return layer.open(async () => {
-        server = await startServerWith({ ...given, connection: db }, { fixtures });
+        server = await startServerWith(
+          { ...given, connection: db },
+          { fixtures, isForTests: true },
+        );
         await setUp?.(db);
       });
     }
-    server = await startServer({ ...given, connection: db });
+    server = await startServerWith({ ...given, connection: db }, { isForTests: true });
     await setUp?.(db);
     await server.keepFixture(SET_UP);
   };

@@ -47,7 +47,8 @@ export async function onServer(
 ) {
   const cli = new CliHarness(openEmbedded);
   const store = await openEmbedded('store', { env: cli.env, logSegmentBytes: 65_536 });
-  const server = await startServer({ ...options, connection: store });
+  // The disk is simulated, so it has no secret by which --data could name any path.
+  const server = await startServer({ allowedPaths: ['/'], ...options, connection: store });
   const flags = url === undefined ? ['--data', 'store'] : ['--server', url(server.addresses)];
   return { ...reached(cli, flags, () => server.close().then(() => store.close())), store, server };
 }

@@ -1,10 +1,10 @@
 /** The banner that `cellar serve` prints when it is ready, and the same facts as a line of JSON. */
 import type { SyncMeasure } from '../../io/index.ts';
 import type { Connection } from '../../base/model/index.ts';
-import type { RunningServer } from '../../server/index.ts';
+import { needsPassword } from '../../server/index.ts';
+import type { RunningServer, ServerOptions } from '../../server/index.ts';
 import { describeHoldings } from '../demo/demo.ts';
 import { describeGateways } from './gateway_options.ts';
-import { exposureWarnings } from './listener_tls.ts';
 
 /** What an acknowledged commit survives, by durability. */
 const GUARANTEES: Readonly<Record<string, string>> = {
@@ -13,13 +13,6 @@ const GUARANTEES: Readonly<Record<string, string>> = {
   SYNC_WAL: 'a commit survives a killed process, not a power cut',
   FSYNC_WAL: 'a commit is on the disk before it is acknowledged',
 };
-
-interface ListenerFacts {
-  readonly advertised: string | null;
-  readonly hasUsers: boolean;
-  readonly tls: { readonly clientCa?: unknown } | undefined;
-  readonly allowedPaths: readonly string[];
-}
 
 /** Returns the lines under one label; none for no values. */
 export const section = (label: string, values: readonly string[]): string[] =>
@@ -57,8 +50,11 @@ function describeSync({ medianMs, reallySyncs }: SyncMeasure): string {
 /** Returns the lines about the listeners. */
 export function describeListeners(
   { addresses, exposed }: RunningServer,
-  { advertised, hasUsers, tls, allowedPaths }: ListenerFacts,
+  advertised: string | null,
+  options: ServerOptions,
 ): string[] {
+  const { tls, allowedPaths = [], auth: { users = [], tokens = [] } = {} } = options;
+  const hasUsers = users.length + tokens.length > 0;
   const { rpc, zookeeper, http } = addresses;
   const clients = tls?.clientCa === undefined ? 'not required' : 'required';
   return [
@@ -69,16 +65,23 @@ export function describeListeners(
       ...describeGateways(addresses),
     ]),
     ...section('TLS', tls === undefined ? [] : [`on every port; client certificates ${clients}`]),
-    ...section('users', hasUsers ? [describeUsers(addresses)] : []),
+    ...section('users', hasUsers ? [describeUsers(addresses, needsPassword(options))] : []),
+    ...section(
+      'trusted',
+      exposed.map((address) => `everyone who can connect to ${address}`),
+    ),
     ...section('paths', allowedPaths),
     ...section('advertised', advertised === null ? [] : [advertised]),
     ...section('console', http === null ? [] : [`${http}/`]),
-    ...exposureWarnings(exposed, ''),
     ...section('stop', ['Ctrl-C; press it again to exit at once']),
   ];
 }
 
-function describeUsers({ rpc, zookeeper, thrift, thrift2 }: RunningServer['addresses']): string {
+function describeUsers(
+  { rpc, zookeeper, thrift, thrift2 }: RunningServer['addresses'],
+  isOnlyGuard: boolean,
+): string {
+  if (isOnlyGuard) return "guard every protocol, so HBase's clients are refused";
   const open = Object.entries({ RPC: rpc, ZooKeeper: zookeeper, Thrift: thrift ?? thrift2 ?? null })
     .filter(([, address]) => address !== null)
     .map(([name]) => name);

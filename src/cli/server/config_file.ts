@@ -46,13 +46,15 @@ interface ConfigSources {
 
 /** Returns the settings; flags override the environment, which overrides the file. Throws IllegalArgumentException. */
 export async function readConfig(sources: ConfigSources): Promise<Config> {
-  if (sources.file === '') {
+  const path = sources.file ?? sources.variables['CELLAR_CONFIG'];
+  if (path === '') {
+    const [name, remedy] =
+      sources.file === '' ? ['--config', 'omit the flag'] : ['CELLAR_CONFIG', 'unset the variable'];
     throw new IllegalArgumentException(
-      '--config is empty, so no users or settings would be read: name the file, or omit the flag',
+      `${name} is empty, so no users or settings would be read: name the file, or ${remedy}`,
     );
   }
-  const path = sources.file ?? sources.variables['CELLAR_CONFIG'];
-  const file = path === undefined || path === '' ? {} : await readFile(sources.env, path);
+  const file = path === undefined ? {} : await readFile(sources.env, path);
   const { http, ...named } = file;
   const { variables } = sources;
   const values: (readonly [string, unknown])[] = [

@@ -1,6 +1,6 @@
 /** `cellar gateway URL`: Thrift and REST in front of Apache HBase or a Cellar server. */
 import { Option, type Command } from 'commander';
-import { GATEWAYS, HTTP_HOST, startGateways } from '../../server/index.ts';
+import { GATEWAYS, HTTP_HOST, checkGuards, startGateways } from '../../server/index.ts';
 import { parseCount } from '../options/arguments.ts';
 import { readConfig } from './config_file.ts';
 import { addConnectOptions, connectTo } from '../targets/connect_options.ts';
@@ -15,7 +15,7 @@ import {
   requestMemoryOf,
 } from './gateway_options.ts';
 import type { GatewayConfig, GatewayFlags } from './gateway_options.ts';
-import { addListenerTlsOptions, exposureWarnings, listenerTlsOf } from './listener_tls.ts';
+import { addListenerTlsOptions, listenerTlsOf } from './listener_tls.ts';
 import type { ListenerTlsFlags } from './listener_tls.ts';
 import { LOG_LEVELS, parsePortOrOff } from './serve.ts';
 import { createLogger } from './store.ts';
@@ -83,6 +83,13 @@ async function serve(url: string, flags: Flags, context: CliContext): Promise<vo
   const gateways = gatewaysOf(withDefaultPorts(flags, config.gateways), config.gateways);
   const memory = requestMemoryOf(flags, config.gateways, gateways);
   const tls = await listenerTlsOf(flags, io, 'listen-');
+  const listeners = GATEWAYS.filter(({ name }) => name in gateways).map(({ name, isHttp }) => ({
+    host: flags.host,
+    port: gateways[name]!.port!,
+    isThrift: !isHttp,
+  }));
+  const guards = { auth: config.api.auth, tls, trustNetwork: flags.trustNetwork };
+  await checkGuards(guards, listeners, 'listen-');
   const logger = createLogger(flags.logLevel, (line) => io.stderr.write(line));
   await using connection = await connectTo(url, flags, io);
   const releases: (() => void)[] = [];
@@ -96,7 +103,6 @@ async function serve(url: string, flags: Flags, context: CliContext): Promise<vo
     const banner = [
       `Cellar: gateways to ${connection.kind === 'hbase' ? 'Apache HBase' : 'the server'} at ${url}`,
       ...section('listening', describeGateways(running.addresses)),
-      ...exposureWarnings(running.exposed, 'listen-'),
     ];
     await io.stderr.write(`${banner.join('\n')}\n`);
     if (flags.json === true) {

@@ -1,4 +1,4 @@
-/** The TLS flags and the exposure warning of the commands that listen. */
+/** The TLS flags and `--trust-network` of the commands that listen. */
 import type { Command } from 'commander';
 import type { Env } from '../../io/index.ts';
 import type { TlsOptions } from '../../server/index.ts';
@@ -16,13 +16,18 @@ export interface ListenerTlsFlags {
   readonly listenTlsCert?: string;
   readonly listenTlsKey?: string;
   readonly listenTlsClientCa?: string;
+  readonly trustNetwork?: boolean;
 }
 
 export function addListenerTlsOptions(command: Command, prefix: FlagPrefix): Command {
   return command
     .option(`--${prefix}tls-cert <FILE>`, 'use TLS on every port, with this certificate (PEM)')
     .option(`--${prefix}tls-key <FILE>`, 'its private key (PEM; see CELLAR_TLS_PASSPHRASE)')
-    .option(`--${prefix}tls-client-ca <FILE>`, 'require client certificates signed by these (PEM)');
+    .option(`--${prefix}tls-client-ca <FILE>`, 'require client certificates signed by these (PEM)')
+    .option(
+      '--trust-network',
+      "allow any --host without a guard, and HBase's clients beside users",
+    );
 }
 
 /** Returns undefined without TLS. Throws UsageError, or IoException for an unreadable file. */
@@ -49,13 +54,4 @@ export async function listenerTlsOf(
     ...(clientCa === undefined ? {} : { clientCa: await read('client-ca', clientCa) }),
     ...(passphrase === undefined ? {} : { passphrase }),
   };
-}
-
-/** Returns the banner's lines about addresses that other machines can use unauthenticated. */
-export function exposureWarnings(exposed: readonly string[], prefix: FlagPrefix): string[] {
-  if (exposed.length === 0) return [];
-  return [
-    `  WARNING     no authentication on ${exposed.join(', ')}: anyone who can connect has full access`,
-    `              require client certificates (--${prefix}tls-client-ca), or use --host 127.0.0.1`,
-  ];
 }

@@ -12,6 +12,7 @@ import {
   RPC_PORT,
   RestartableServer,
   ZOOKEEPER_PORT,
+  checkServerGuards,
   hostPortText,
   parseHostPort,
   Standby,
@@ -29,12 +30,13 @@ import type { GatewayFlags } from './gateway_options.ts';
 import { findIdleFlags } from './idle_flags.ts';
 import { addListenerTlsOptions, listenerTlsOf } from './listener_tls.ts';
 import type { ListenerTlsFlags } from './listener_tls.ts';
+import { UsageError } from '../runtime/context.ts';
 import { addBackupFlags, backupOptionOf } from './backup_flags.ts';
 import type { BackupFlags } from './backup_flags.ts';
 import { describeListeners, describeStore, readyLine } from './banner.ts';
 import type { ServeHost } from '../runtime/host.ts';
 import { createLogger } from './store.ts';
-import { addTestFlags, classesOf, obeyInput, openMovable } from './test_options.ts';
+import { addTestFlags, classesOf, kitOf, obeyInput, openMovable } from './test_options.ts';
 import type { TestFlags } from './test_options.ts';
 
 export { processHost } from '../runtime/host.ts';
@@ -56,7 +58,8 @@ a port mapping, set it with --advertise, or later with the command "advertise".
 Beside --port, a protocol's own port adds a listener, which the ready line then names. A protocol
 whose port is off is off on the shared --port too; Thrift 1 is off there with RPC.
 
-Before you listen beyond 127.0.0.1, read docs/security.md: only --tls-client-ca closes every port.
+Beyond 127.0.0.1, the server needs users (--config), --tls-client-ca or --trust-network. HBase's
+clients cannot send a password, so beside users they need one of the other two. See docs/security.md.
 
 With --json the banner stays on standard error, and one line on standard output reports that the
 server is ready: ready, rpc, zookeeper (host:port), http (a URL; null if off), advertised (or null),
@@ -84,7 +87,7 @@ export interface ServeOptions extends BackupFlags, GatewayFlags, ListenerTlsFlag
   readonly stopWithInput?: boolean;
   /** `cellar reset` may destroy what the folder holds. */
   readonly allowReset?: boolean;
-  /** Folders that requests may name. Absent: any. */
+  /** Folders that requests may name. Absent: only those of the other flags. */
   readonly allowPath?: readonly string[];
   readonly rpcTunnel?: boolean;
   readonly slowRequestMs?: number;
@@ -123,7 +126,11 @@ export function serveCommand(host: ServeHost, done: (status: number) => void): C
     .addOption(new Option('--json').default(false).hideHelp())
     .option('--stop-with-input', 'also stop when standard input ends')
     .option('--allow-reset', 'let "reset" destroy the folder\'s data: for tests')
-    .option('--allow-path <DIR>', 'confine the paths that requests name; repeatable', appendValue)
+    .option(
+      '--allow-path <DIR>',
+      'let requests name paths below this folder or bucket; repeatable',
+      appendValue,
+    )
     .option('--rpc-tunnel', 'with --rpc-port off, still let administrators send RPC over HTTP')
     .option('--slow-request-ms <MS>', 'log requests that take this long (default: 100)', parseMs)
     .addOption(new Option('--durability <D>', 'default for commits').choices(DURABILITIES))
@@ -137,6 +144,8 @@ export function serveCommand(host: ServeHost, done: (status: number) => void): C
       const options = command.optsWithGlobals<Omit<ServeOptions, 'dir'> & { data?: string }>();
       if (options.port !== undefined) dropDefaultPorts(options, command);
       const folder = dir ?? options.data;
+      if ((options.data ?? folder) !== folder)
+        throw new UsageError('serve got two folders: give either DIR or --data');
       const set = [...(options.set ?? []), ...optionFlagsOf(command.opts())];
       done(
         await runServe({ ...options, set, ...(folder === undefined ? {} : { dir: folder }) }, host),
@@ -165,6 +174,8 @@ function addOptionFlags(serve: Command): void {
     if (type !== 'bool') serve.option(`--${flag} <${unit.toUpperCase() || 'VALUE'}>`, what);
     else if (byDefault === true)
       serve.option(`--${flag}`, `${what} (default)`).option(`--no-${flag}`, `turn --${flag} off`);
+    else if (byDefault === null)
+      serve.option(`--${flag}`, what).option(`--no-${flag}`, `turn --${flag} off`);
     else serve.option(`--${flag}`, what);
   }
 }
@@ -249,7 +260,6 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
   const listeners = buildListeners(options, config);
   const memory = requestMemoryOf(options, config.gateways, listeners);
   const tls = await listenerTlsOf(options, host, '');
-  const { allowPath: allowedPaths } = options;
   const write = (line: string): void => void host.stderr.write(`${line}\n`);
   const storeOptions = {
     ...config.options,
@@ -264,6 +274,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
     ...(tls === undefined ? {} : { tls }),
     logger,
   };
+  await checkServerGuards(serverOptions);
   await using standby = new Standby(serverOptions);
   const onWait = (): Promise<void> => {
     stop.signal.throwIfAborted();
@@ -279,8 +290,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
   let local: LocalServer | null = null;
   try {
     // First, because the programs that shared the folder are waiting.
-    if (hasRealFolder(connection))
-      local = await LocalServer.start(connection, { allowedPaths, memory });
+    if (hasRealFolder(connection)) local = await LocalServer.start(connection, { memory });
     if (options.demo) await loadDemoShown(connection, host, stop.signal);
     const sync = options.dir === undefined ? null : await measureIfRoom(host.env, options.dir);
     const banner = await describeStore(connection, sync);
@@ -288,6 +298,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
     stop.signal.throwIfAborted();
     const classes = classesOf(options, host);
     const restartable = new RestartableServer(memory, { connection, ...serverOptions }, options, {
+      isForTests: kitOf(options, host) !== undefined,
       classes,
       movable,
     });
@@ -297,10 +308,8 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       options.inputCommands === true ? obeyInput(restartable, movable, host) : null;
     try {
       const advertised = options.advertise === undefined ? null : hostPortText(options.advertise);
-      const { users = [], tokens = [] } = config.api.auth ?? {};
-      const hasUsers = users.length + tokens.length > 0;
-      const facts = { advertised, tls, allowedPaths: allowedPaths ?? [], hasUsers };
-      for (const line of [...banner, ...describeListeners(server, facts)]) write(line);
+      const listening = describeListeners(server, advertised, serverOptions);
+      for (const line of [...banner, ...listening]) write(line);
       if (options.json)
         host.stdout.write(`${readyLine(server, advertised, sync, options.znodeParent)}\n`);
       await stop.stopAsked;
@@ -314,8 +323,16 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
   }
 }
 
-/** Returns the settings of the file, the environment and the flags, and warns of useless ones. */
+/**
+ * Returns the settings of the file, the environment and the flags, and warns of useless ones.
+ * Throws UsageError if a folder was probably meant and is missing.
+ */
 async function loadConfig(options: ServeOptions, host: ServeHost, logger: Logger): Promise<Config> {
+  if (options.dir === undefined && (host.variables?.['CELLAR_DATA'] ?? '') !== '') {
+    throw new UsageError(
+      'CELLAR_DATA is set, but serve takes no folder from it, and would lose all data at its stop: write cellar serve "$CELLAR_DATA", or unset the variable for a store in memory',
+    );
+  }
   const config = await readConfig({
     env: host.env,
     variables: host.variables ?? {},
@@ -336,6 +353,7 @@ function serverOptionsOf(
   const { allowPath: allowedPaths, rpcTunnel, slowRequestMs, advertise, znodeParent } = options;
   return {
     host: options.host,
+    trustNetwork: options.trustNetwork === true,
     ...withHttp(listeners, {
       api: {
         ...config.api,

@@ -44,7 +44,7 @@ function parseFolder(text: string): string {
 }
 
 /** Returns the kit that has started this server and holds its standard streams, if any. */
-function kitOf(flags: TestFlags, host: ServeHost): string | undefined {
+export function kitOf(flags: TestFlags, host: ServeHost): string | undefined {
   return flags.inputCommands === true ? host.variables?.['CELLAR_KIT'] : undefined;
 }
 

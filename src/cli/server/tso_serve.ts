@@ -1,7 +1,7 @@
 /** `cellar tso serve URL`: one process of an oracle that fails over. */
 import type { Command } from 'commander';
 import { HTTP_HOST, TSO_LEASE_MS, TSO_PORT, TSO_TABLE } from '../../server/index.ts';
-import { startTsoServer } from '../../server/index.ts';
+import { checkGuards, startTsoServer } from '../../server/index.ts';
 import type { HostPort } from '../../server/index.ts';
 import { PHYSICAL_LIMIT_MS, tsoFrom } from '../../storage/tso/index.ts';
 import { parseCount, parseInteger } from '../options/arguments.ts';
@@ -10,7 +10,7 @@ import { connectTo } from '../targets/connect_options.ts';
 import type { ConnectFlags } from '../targets/connect_options.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
-import { addListenerTlsOptions, exposureWarnings, listenerTlsOf } from './listener_tls.ts';
+import { addListenerTlsOptions, listenerTlsOf } from './listener_tls.ts';
 import type { ListenerTlsFlags } from './listener_tls.ts';
 import { parseAdvertised, parsePort } from './serve.ts';
 import { createLogger } from './store.ts';
@@ -25,7 +25,7 @@ cluster; who may call this process is set in the config file, as for \`serve\`.
 Ctrl-C (or SIGTERM) frees the lease and ends with status 0. With --json, one line on standard
 output says that requests are taken: ready, http, role, table, pid.
 
-  cellar tso serve hbase+zk://zk1:2181/hbase --host 10.0.0.7
+  cellar tso serve hbase+zk://zk1:2181/hbase --host 10.0.0.7 --trust-network
   cellar tso --server http://10.0.0.7:${TSO_PORT} --allocate 3`;
 
 interface ServeFlags extends ConnectFlags, ListenerTlsFlags, GlobalOptions {
@@ -79,6 +79,8 @@ async function serve(url: string, flags: ServeFlags, context: CliContext): Promi
     ...(flags.config === undefined ? {} : { file: flags.config }),
   });
   const tls = await listenerTlsOf(flags, io, 'listen-');
+  const guards = { auth: api.auth, tls, trustNetwork: flags.trustNetwork };
+  await checkGuards(guards, [{ host, port }], 'listen-');
   const logger = createLogger('warn', (line) => io.stderr.write(line));
   const connection = await connectTo(url, flags, io);
   let release = (): void => undefined;
@@ -91,11 +93,6 @@ async function serve(url: string, flags: ServeFlags, context: CliContext): Promi
     });
     try {
       const { role } = server.oracle.membership();
-      const callers = [...(api.auth?.users ?? []), ...(api.auth?.tokens ?? [])];
-      const isGuarded = server.isLoopback || callers.length > 0 || tls?.clientCa !== undefined;
-      for (const line of exposureWarnings(isGuarded ? [] : [server.url], 'listen-')) {
-        await io.stderr.write(`${line}\n`);
-      }
       const printer = context.printer(flags);
       printer.either(
         { ready: true, http: server.url, role, table, pid: process.pid },

@@ -19,6 +19,8 @@ export interface ConnectFlags {
   readonly tlsKey?: string;
   /** Not a flag: the one server certificate to trust, as PEM. */
   readonly pinnedCertificate?: string;
+  /** Not a flag: the secret that the server has left in its data folder. */
+  readonly folderSecret?: string;
   readonly kerberos?: boolean;
   readonly kerberosService?: string;
   readonly kerberosHost?: string;
@@ -70,18 +72,21 @@ export function credentialsOf({ user, token }: ConnectFlags): ApiCredentials {
 }
 
 /**
- * Returns the flags for the server of a data folder, given the certificate that it has left there.
- * TLS and Kerberos settings in the environment may be meant for a cluster, and must not apply.
+ * Returns the flags for the server of a data folder, given the certificate and the secret that it has
+ * left there. TLS and Kerberos settings in the environment may be meant for a cluster, and must
+ * not apply.
  */
 export function flagsForServedFolder(
   flags: ConnectFlags,
   certificate: string | null,
+  folderSecret: string | undefined,
 ): ConnectFlags {
   const { user, token, timeout, tlsCert, tlsKey } = flags;
   return {
     ...(certificate === null ? {} : { pinnedCertificate: certificate }),
     ...(certificate === null || tlsCert === undefined ? {} : { tlsCert }),
     ...(certificate === null || tlsKey === undefined ? {} : { tlsKey }),
+    ...(folderSecret === undefined ? {} : { folderSecret }),
     ...(user === undefined ? {} : { user }),
     ...(token === undefined ? {} : { token }),
     ...(timeout === undefined ? {} : { timeout }),
@@ -90,7 +95,7 @@ export function flagsForServedFolder(
 
 /** Returns the options of `connect`. Throws UsageError, or IoException for an unreadable file. */
 export async function connectOptionsOf(flags: ConnectFlags, io: CliIo): Promise<ConnectOptions> {
-  const { timeout, kerberosService: service, kerberosHost: host } = flags;
+  const { timeout, folderSecret, kerberosService: service, kerberosHost: host } = flags;
   const credentials = credentialsOf(flags);
   const names = {
     ...(service === undefined ? {} : { service }),
@@ -98,6 +103,7 @@ export async function connectOptionsOf(flags: ConnectFlags, io: CliIo): Promise<
   };
   return {
     credentials,
+    ...(folderSecret === undefined ? {} : { folderSecret }),
     tls: await tlsOf(flags, io),
     kerberos: Object.keys(names).length > 0 ? names : flags.kerberos === true,
     ...(credentials.user === undefined ? {} : { user: credentials.user }),

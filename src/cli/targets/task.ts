@@ -88,14 +88,14 @@ async function runOn(
     return runTask(store, task, work, context.io.env);
   }
   if (target.kind === 'http') {
-    if (task.task !== 'export' || !isByFolder) return ask(target.api, task, work);
+    if (task.task !== 'export' || !isByFolder) return ask(target, task, work);
     // The command writes the files, with its own user and umask. The holder does if it alone may,
     // or if it lets no connection through its HTTP port.
     await using store = await target.connect().catch(() => null);
-    if (store === null) return await ask(target.api, task, work);
+    if (store === null) return await ask(target, task, work);
     return await runRemotely(store, task, work, context, turn).catch((error: unknown) => {
       if (!(error instanceof ReadOnlyException)) throw error;
-      return ask(target.api, task, work);
+      return ask(target, task, work);
     });
   }
   const entry = TASKS[task.task];
@@ -106,7 +106,7 @@ async function runOn(
     const invoker = TASK_INVOKERS.get(target.store.backups)!;
     return runServerTask(invoker, members, { ...options, ...callbacks }, onItem);
   }
-  return ask(await apiOf(target, ...entry.onHBase), task, work);
+  return ask({ api: await apiOf(target, ...entry.onHBase) }, task, work);
 }
 
 /** Ctrl-C, and the end of the turn, also end a call that is waiting for a server. */
@@ -143,10 +143,20 @@ const hasOutlivedPin = (task: Task, error: unknown): boolean =>
   error instanceof SnapshotTooOld;
 
 /** Returns null if `onItem` stopped the task. Throws the task's error as an ApiException. */
-async function ask(client: ApiClient, task: Task, work: RunningWork): Promise<unknown> {
+async function ask(
+  {
+    api: client,
+    folderSecret,
+  }: { readonly api: ApiClient; readonly folderSecret?: string | undefined },
+  task: Task,
+  work: RunningWork,
+): Promise<unknown> {
   const stop = new AbortController();
   // The server has another working directory.
-  const body = { ...(plainOf(resolvePaths(task)) as object), client: OWN_PEER };
+  const body = {
+    ...(plainOf(resolvePaths(task)) as object),
+    client: { ...OWN_PEER, folderSecret },
+  };
   for await (const line of client.postLines('/api/admin/tasks', body, stop.signal)) {
     const answer = JSON.parse(line) as Readonly<Record<string, unknown>>;
     if ('progress' in answer) work.onProgress(answer['progress'] as WorkFigures);

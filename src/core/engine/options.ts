@@ -67,7 +67,10 @@ export interface OpenOptions {
    * `hbase.server.keyvalue.maxsize`; see docs/settings.md.
    */
   readonly tableDefaults?: TableDefaults;
-  /** Whether a table may be given a coprocessor, which does not run. Default true. */
+  /**
+   * Whether a table may be given a coprocessor, which does not run. Default: true, but false while a
+   * server serves the store.
+   */
   readonly acceptCoprocessors?: boolean;
   /**
    * How long overwritten, deleted and dropped data stays readable with `asOf`: milliseconds, or a
@@ -195,7 +198,7 @@ export interface Settings {
   /** No automatic compaction purges a delete marker; see `open/program_options.ts`. */
   readonly keepsMarkers: boolean;
   readonly tableDefaults: TableDefaults;
-  readonly acceptCoprocessors: boolean;
+  readonly acceptCoprocessors: boolean | null;
   readonly historyRetentionMs: number;
   /** Null: in proportion to the table. */
   readonly historyBytesMax: number | null;
@@ -261,7 +264,10 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
     closeCompactionMs: countOf('closeCompactionMs', options.closeCompactionMs, 5000, 0),
     keepsMarkers: false,
     tableDefaults: defaultsOf(options.tableDefaults),
-    acceptCoprocessors: booleanOf('acceptCoprocessors', options.acceptCoprocessors, true),
+    acceptCoprocessors:
+      options.acceptCoprocessors === undefined
+        ? null
+        : booleanOf('acceptCoprocessors', options.acceptCoprocessors, true),
     historyRetentionMs: retentionOf(options.historyRetentionMs) ?? HOUR_MS,
     givenHistory: {
       historyRetentionMs: retentionOf(options.historyRetentionMs),

@@ -57,6 +57,7 @@ interface MasterService {
     | 'modifyFamily'
     | 'dropFamily'
     | 'setEnabled'
+    | 'servers'
     | 'truncateTable'
     | 'dropTable'
   >;

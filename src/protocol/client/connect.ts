@@ -61,12 +61,13 @@ export async function connect(
     const meta = await findMeta(op, registry);
     const cluster = new Cluster(session, registry, meta.address);
     cluster.isCellar = meta.extension === EXTENSION_VERSION;
+    if (cluster.isCellar) session.authorization = authorizationOf(credentials);
     const native = new HBaseConnection(cluster, limits);
     if (meta.extension === EXTENSION_VERSION && options.native !== true) {
-      const authorization = authorizationOf(credentials);
       const link = new Link(session, {
         address: meta.address,
-        authorization,
+        authorization: session.authorization,
+        folderSecret: options.folderSecret,
         folder: null,
         durability,
       });

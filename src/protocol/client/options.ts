@@ -58,8 +58,10 @@ export interface ConnectOptions {
   readonly tls?: boolean | NodeTlsOptions;
   /** Kerberos with the credential cache's ticket. Needs the package `kerberos`. Default false. */
   readonly kerberos?: boolean | KerberosOptions;
-  /** For a Cellar server that has users or tokens: they guard its oracle, feed and transactions. */
+  /** The user and password, or the token, for a Cellar server that has users or tokens. */
   readonly credentials?: ApiCredentials;
+  /** @internal Proves that a command may write the server's data folder. */
+  readonly folderSecret?: string;
   /** Treats a Cellar server as Apache HBase, to try a program before it moves. Default false. */
   readonly native?: boolean;
   /**
@@ -156,6 +158,7 @@ const CONNECT_NAMES: ReadonlySet<string> = new Set([
   'tls',
   'kerberos',
   'credentials',
+  'folderSecret',
   'native',
   'retryWrites',
   'durability',

@@ -26,6 +26,9 @@ export const CALL_ID_NONE = 0xffffffff;
 /** On the wire: the `url` in the VersionInfo of Cellar's client. */
 export const CLIENT_URL = 'cellardb';
 
+/** On the wire: a field of the ConnectionHeader that HBase's does not have. */
+export const AUTHORIZATION_FIELD = 7001;
+
 export interface ConnectionHeader {
   readonly user: string;
   readonly serviceName: string;
@@ -34,6 +37,8 @@ export interface ConnectionHeader {
   readonly compressorClass: string;
   readonly clientVersion: string;
   readonly isCellar: boolean;
+  /** As HTTP's header. Only Cellar's client sends it. */
+  readonly authorization: string | undefined;
 }
 
 /** Throws MalformedMessageException. */
@@ -45,6 +50,7 @@ export function readConnectionHeader(buf: Uint8Array): ConnectionHeader {
     compressorClass: '',
     clientVersion: '',
     isCellar: false,
+    authorization: undefined as string | undefined,
   };
   const reader = new ProtoReader(buf);
   while (reader.next()) {
@@ -67,6 +73,9 @@ export function readConnectionHeader(buf: Uint8Array): ConnectionHeader {
         header.isCellar = url === CLIENT_URL;
         break;
       }
+      case AUTHORIZATION_FIELD:
+        header.authorization = reader.string();
+        break;
       default:
         reader.skip();
     }

@@ -3,6 +3,7 @@
  * links are resolved. The check precedes the work, so it does not stop a local user who can write in
  * a root and swaps a link in between.
  */
+import { hash, timingSafeEqual } from 'node:crypto';
 import { posix } from 'node:path';
 import { absoluteDest } from '../../tools/backup/index.ts';
 import { readHBaseTable } from '../../storage/rootdir/index.ts';
@@ -15,19 +16,34 @@ import { AccessDeniedException } from '../errors.ts';
 const isBelow = (path: string, root: string): boolean =>
   path !== root && path.startsWith(root.endsWith('/') ? root : `${root}/`);
 
+/** What a server allows beside the operator's roots. */
+interface OwnPaths {
+  /** Returns the folders and buckets of the server's own settings, which need not exist yet. */
+  readonly folders?: () => readonly (string | undefined)[];
+  /** The secret in the data folder. A client that knows it is not confined. */
+  readonly secret?: string;
+}
+
 export class AllowedPaths {
   readonly #fs: FileSystem;
   /** Real paths or URLs. Null: every path may be named, and none may be removed unless `#isTrusted`. */
   readonly #roots: readonly string[] | null;
   readonly #isTrusted: boolean;
+  readonly #own: OwnPaths;
 
-  private constructor(fs: FileSystem, roots: readonly string[] | null, isTrusted = false) {
+  private constructor(
+    fs: FileSystem,
+    roots: readonly string[] | null,
+    isTrusted = false,
+    own: OwnPaths = {},
+  ) {
     this.#fs = fs;
     this.#roots = roots;
     this.#isTrusted = isTrusted;
+    this.#own = own;
   }
 
-  /** Returns the rules of a server without roots. */
+  /** Returns the rules of a kit's or a fixture's server, whose tests choose their folders later. */
   static unconfined(fs: FileSystem): AllowedPaths {
     return new AllowedPaths(fs, null);
   }
@@ -38,7 +54,11 @@ export class AllowedPaths {
   }
 
   /** Throws IllegalArgumentException for a root that is neither an existing folder nor a bucket. */
-  static async confined(fs: FileSystem, roots: readonly string[]): Promise<AllowedPaths> {
+  static async confined(
+    fs: FileSystem,
+    roots: readonly string[],
+    own?: OwnPaths,
+  ): Promise<AllowedPaths> {
     requireArray(roots, 'allowedPaths');
     const real: string[] = [];
     for (const root of roots) {
@@ -52,7 +72,19 @@ export class AllowedPaths {
       }
       real.push(await fs.realPath(root));
     }
-    return new AllowedPaths(fs, real);
+    return new AllowedPaths(fs, real, false, own);
+  }
+
+  /** Returns the rules for a client that has described itself in this way. */
+  of(client: unknown): AllowedPaths {
+    const given = (client as { readonly folderSecret?: unknown } | null)?.folderSecret;
+    const { secret } = this.#own;
+    if (secret === undefined || typeof given !== 'string') return this;
+    const isRight = timingSafeEqual(
+      hash('sha256', given, 'buffer'),
+      hash('sha256', secret, 'buffer'),
+    );
+    return isRight ? AllowedPaths.trusted(this.#fs) : this;
   }
 
   /** Throws AccessDeniedException unless the path and every link below it lead into a root. */
@@ -121,13 +153,22 @@ export class AllowedPaths {
   /** Returns the real paths that `path` may mean. The message does not reveal what exists. */
   async #require(path: string, named: string, mayBeRoot: boolean): Promise<string[]> {
     const targets = await this.#targetsOf(path);
-    const isAllowed = (real: string | null): real is string =>
-      real !== null &&
-      this.#roots!.some((root) => isBelow(real, root) || (mayBeRoot && real === root));
-    if (targets.every(isAllowed)) return targets;
+    const isAllowedIn =
+      (roots: readonly (string | null)[]) =>
+      (real: string | null): real is string =>
+        real !== null &&
+        roots.some(
+          (root) => root !== null && (isBelow(real, root) || (mayBeRoot && real === root)),
+        );
+    if (targets.every(isAllowedIn(this.#roots!))) return targets;
+    // Resolved only now, because the file server of the backups may be dead.
+    for (const folder of this.#own.folders?.() ?? []) {
+      if (folder !== undefined && targets.every(isAllowedIn(await this.#targetsOf(folder))))
+        return targets;
+    }
     const what = path === named ? 'it is not' : `it refers to ${path}, which does not lead`;
     throw new AccessDeniedException(
-      `cannot use ${named}: ${what} inside a folder that the server allows (--allow-path)`,
+      `cannot use ${named}: ${what} inside a folder that the server allows. Start the server with --allow-path DIR (in startServer: allowedPaths), or run the command on its machine with --data`,
     );
   }
 

@@ -44,6 +44,11 @@ export class ClusterFiles {
     return this.#folders.defaultFs?.dir;
   }
 
+  /** The folder of the published snapshots, if there is one. */
+  get snapshotDir(): string | undefined {
+    return this.#folders.snapshotDir;
+  }
+
   /** Returns the local path of a Hadoop path on the default file system; null for any other. */
   resolve(path: string): string | null {
     const { defaultFs } = this.#folders;

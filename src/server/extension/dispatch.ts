@@ -22,7 +22,8 @@ export function dispatch(
     case 'session':
       return callMethod(session, SESSION, method, args);
     case 'admin':
-      if (method === 'bulkLoad') return bulkLoad(deps, args);
+      if (method === 'bulkLoad')
+        return bulkLoad({ ...deps, paths: deps.paths.of(session.client) }, args);
       return callMethod(connection.admin, ADMIN, method, args);
     case 'connection':
       if (method === 'serverId') return connection.transactions.serverId;

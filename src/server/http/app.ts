@@ -50,8 +50,10 @@ export interface HttpServerOptions {
   readonly acceptRpc?: (socket: Socket) => void;
   /** Throws for a request that the clients may not make. The route is undefined if there is none. */
   readonly checkRoute?: (method: string, route: string | undefined) => void;
-  /** Confines the paths of tasks. Absent: they may name any. */
+  /** Confines the paths of tasks. Absent: they may name none. */
   readonly paths?: AllowedPaths;
+  /** The server admits none of HBase's clients. */
+  readonly needsPassword?: boolean;
   /** The listener's TLS settings, for requests that are forwarded to another server. */
   readonly tls?: ServerTls | null;
   /** Absent: nothing is logged. */
@@ -102,12 +104,17 @@ export class HttpServer implements ProtocolServer {
     addConsoleRoutes(app);
     addRoute(app, 'GET /api/openapi.json', () => openApiDocument(routes));
     const { connection, env, fixtures, requests = new RequestLog(env.clock) } = options;
-    const { paths = AllowedPaths.unconfined(env.fs) } = options;
+    const { paths = await AllowedPaths.confined(env.fs, []), needsPassword = false } = options;
     addMonitoringRoutes(app, connection, watch, requests);
     const deadlines = new BodyDeadlines(app.server, env, options.limits);
     const reads = options.memory.responses(env.timers);
     if (connection instanceof StoreConnection)
-      addApi(app, { ...deps, connection, deadlines, paths, reads }, fixtures, requests);
+      addApi(
+        app,
+        { ...deps, connection, deadlines, paths, needsPassword, reads },
+        fixtures,
+        requests,
+      );
     if (options.advertiser !== undefined)
       addAdvertiseRoutes(app, options.advertiser, authenticator);
     try {

@@ -4,7 +4,7 @@ import { credentialsRefusal } from '../../protocol/wire/extension/index.ts';
 import { ROUTES, addRoute } from './routes.ts';
 import { HttpRefusal, ok, shownError } from './api/answers.ts';
 import type { Answer } from './api/answers.ts';
-import type { Authenticator, Caller } from './api/auth.ts';
+import type { Authenticator, Caller } from '../access/auth.ts';
 import { readParameters } from './api/request.ts';
 import type { Parameters } from './api/request.ts';
 

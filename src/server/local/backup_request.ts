@@ -12,14 +12,13 @@ import type { ServerDependencies } from '../rpc/service.ts';
  */
 export async function serveBackupRequest(
   socket: Socket,
-  { connection, env, paths }: Pick<ServerDependencies, 'connection' | 'env' | 'paths'>,
+  { connection, env }: Pick<ServerDependencies, 'connection' | 'env'>,
 ): Promise<void> {
   const request = await readLine(socket.unref());
   if (request === null) return;
   let refusal: string | null = null;
   try {
     const settings = parseBackupOption(JSON.parse(request) as BackupScheduleOptions, env.fs);
-    if (connection.backupSchedule === null) await paths.check(settings.to);
     await grantBackups(connection, settings);
   } catch (error) {
     // The caller asks the next holder.

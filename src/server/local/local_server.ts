@@ -1,6 +1,6 @@
 /**
  * Shares an open store with the other users of its folder, through a local socket. They have proved
- * that they may write the folder, so the users, tokens and TLS of network listeners do not apply.
+ * that they may write the folder, so the guards and allowed paths of the network do not apply.
  */
 import type { Socket } from 'node:net';
 import { RequestMemory } from '../../protocol/budget/index.ts';
@@ -28,8 +28,6 @@ import { checkCommandCall, checkCommandRoute } from './command_calls.ts';
 import { LocalListener } from './local_listener.ts';
 
 interface LocalServerOptions {
-  /** As in `ServerOptions`. Default: callers may read, write and remove any path. */
-  readonly allowedPaths?: readonly string[] | undefined;
   /** The request memory of the process's server, if it has one. */
   readonly memory?: RequestMemory;
   /** Called when a server asks for the folder. Absent: the request is refused. */
@@ -67,7 +65,7 @@ export class LocalServer {
 
   /**
    * Starts to share a store that has a real folder. If that fails, the store's logger gets a
-   * warning and only `call` works. Throws IllegalArgumentException.
+   * warning and only `call` works.
    */
   static async start(
     connection: StoreConnection,
@@ -75,7 +73,7 @@ export class LocalServer {
   ): Promise<LocalServer> {
     const engine = connection.service;
     const { env, logger } = engine;
-    const { allowedPaths, memory = new RequestMemory() } = options;
+    const { memory = new RequestMemory() } = options;
     const clusterId = uuidOf(engine.manifest.store.storeId);
     const deps: Dependencies = {
       connection,
@@ -93,10 +91,7 @@ export class LocalServer {
         setupTimeoutMs: Infinity,
         ...(options.isForCommands === true && { closeTimeoutMs: 0 }),
       },
-      paths:
-        allowedPaths === undefined
-          ? AllowedPaths.trusted(env.fs)
-          : await AllowedPaths.confined(env.fs, allowedPaths),
+      paths: AllowedPaths.trusted(env.fs),
       requests: new RequestLog(env.clock, { logger: undefined, slowMs: undefined }),
     };
     const server = new LocalServer(deps, options);

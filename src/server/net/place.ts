@@ -22,6 +22,8 @@ export class ServerPlace {
   httpPort = 0;
   /** The listeners use TLS. */
   isSecure = false;
+  /** Only clients with a password or token may see or change data. */
+  needsPassword = false;
   /** HBase: zookeeper.znode.parent. */
   znodeParent = '/hbase';
 

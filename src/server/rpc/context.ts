@@ -5,9 +5,13 @@ import type { TrafficBudget } from './budget.ts';
 import type { RpcLimits } from './limits.ts';
 import type { RpcService } from './service.ts';
 
+export type Admit = (service: RpcService, authorization: string | undefined) => Promise<RpcService>;
+
 /** The state and dependencies that all RPC connections of a server share. */
 export interface ConnectionContext {
   readonly services: ReadonlyMap<string, RpcService>;
+  /** Returns the service as a client with these credentials may use it. Absent: all may. */
+  readonly admit?: Admit | undefined;
   readonly env: Pick<Env, 'timers' | 'clock'>;
   readonly limits: RpcLimits;
   readonly clusterId: string;

@@ -31,7 +31,8 @@ export interface Session {
 
 /**
  * `continue`: another step follows. `wait`: it needs more input. `finish`: send the output, then
- * close. `drop`: close without a response. A session is a promise while its compressor loads.
+ * close. `drop`: close without a response. A session is a promise while its compressor loads or
+ * its credentials are checked.
  */
 type HandshakeStep = 'continue' | 'wait' | 'finish' | 'drop' | Session | Promise<Session>;
 
@@ -158,8 +159,12 @@ export class Handshake {
       cellTags: codec?.hasTags ?? false,
     };
     this.#stage = 'done';
-    if (!(compressor instanceof Promise)) return { service, peer, codec, compressor };
-    return compressor.then((loaded) => ({ service, peer, codec, compressor: loaded }));
+    const { admit } = this.#context;
+    if (admit === undefined && !(compressor instanceof Promise))
+      return { service, peer, codec, compressor };
+    return Promise.all([admit?.(service, header.authorization) ?? service, compressor]).then(
+      ([admitted, loaded]) => ({ service: admitted, peer, codec, compressor: loaded }),
+    );
   }
 
   /** Returns the bytes after a 4-byte length, or null until all have arrived. */

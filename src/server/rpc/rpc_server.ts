@@ -8,7 +8,7 @@ import type { ProtocolServer } from '../net/protocol_server.ts';
 import type { RequestLog } from '../metrics/request_log.ts';
 import { TrafficBudget } from './budget.ts';
 import { RpcConnection } from './connection.ts';
-import type { ConnectionContext } from './context.ts';
+import type { Admit, ConnectionContext } from './context.ts';
 import { READ_SIZE } from './direct_socket.ts';
 import type { RpcLimits } from './limits.ts';
 import type { RpcService } from './service.ts';
@@ -23,6 +23,7 @@ export class RpcServer implements ProtocolServer {
 
   constructor(deps: {
     readonly services: readonly RpcService[];
+    readonly admit?: Admit | undefined;
     readonly env: Pick<Env, 'timers' | 'clock'>;
     readonly limits: RpcLimits;
     readonly memory: RequestMemory;
@@ -41,6 +42,7 @@ export class RpcServer implements ProtocolServer {
     this.#stopWatching = parked?.watch(budget.onParked);
     this.#context = {
       services,
+      admit: deps.admit,
       env,
       limits,
       clusterId,

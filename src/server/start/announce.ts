@@ -1,6 +1,6 @@
 /** Records in a data folder how its server is reached, for commands that find the folder locked. */
 import { StoreConnection } from '../../embedded/index.ts';
-import { DiskFullException } from '../../io/index.ts';
+import { DiskFullException, IoException, RealFs, writeServerSecret } from '../../io/index.ts';
 import type { Connection } from '../../base/model/index.ts';
 import type { ServerTls } from '../net/tls.ts';
 
@@ -16,14 +16,16 @@ export interface Announcing {
  */
 export const servedCertificatePath = (folder: string): string => `${folder}/tmp/server.crt`;
 
-/** Records the address and the certificate; null removes either. */
+/** Records the address, the certificate and the secret of `AllowedPaths`; null removes each. */
 export async function announce(
   connection: Connection,
   address: string | null,
   tls: ServerTls | null,
+  secret: string | null,
 ): Promise<void> {
   if (connection instanceof StoreConnection && !connection.service.isInMemory) {
     await writeCertificate(connection, tls?.certificate ?? null);
+    if (connection.service.env.fs instanceof RealFs) await writeSecret(connection, secret);
   }
   if (isAnnouncing(connection)) await connection.setAddress(address);
 }
@@ -41,6 +43,17 @@ async function writeCertificate({ service }: StoreConnection, pem: string | null
     // A server must start on a full disk, so that a table can be dropped.
     if (!(error instanceof DiskFullException)) throw error;
     await fs.remove(path);
+  }
+}
+
+async function writeSecret({ service }: StoreConnection, secret: string | null): Promise<void> {
+  if (secret === null) return writeServerSecret(service.layout.dir, null);
+  try {
+    // On a full disk, a command must still be able to copy the store.
+    await service.withReserve(() => writeServerSecret(service.layout.dir, secret));
+  } catch (error) {
+    if (!(error instanceof IoException)) throw error;
+    service.logger.warn({ err: error }, 'commands with --data may name only the allowed paths');
   }
 }
 

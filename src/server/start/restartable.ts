@@ -19,6 +19,7 @@ type Options = ServerOptions & { readonly connection: Connection; readonly env: 
 
 /** The abilities of a server that a test kit has started. */
 interface KitAbilities {
+  readonly isForTests?: boolean;
   readonly classes?: UserClasses | undefined;
   /** The store whose `connection` is served. */
   readonly movable?: MovableStore | undefined;
@@ -36,13 +37,13 @@ export class RestartableServer {
     memory: RequestMemory,
     options: Options,
     folders: ClusterFolders = {},
-    { classes, movable }: KitAbilities = {},
+    { isForTests, classes, movable }: KitAbilities = {},
   ) {
     const { connection, env } = options;
     const isOwn = connection instanceof StoreConnection;
     const files = isOwn ? new ClusterFiles(connection, env, folders) : undefined;
     const fixtures = new Fixtures(connection, files, movable);
-    const lasting = { fixtures, files, classes, isReplaceable: movable !== undefined };
+    const lasting = { fixtures, files, classes, isForTests, isReplaceable: movable !== undefined };
     if (movable) movable.onReplaced = async () => (this.#server ?? this.#zooKeeper)?.renew();
     this.#launch = (given) => startServerWithin(memory, given, lasting);
     this.#options = options;

@@ -1,4 +1,5 @@
 /** Starts and stops the listeners that serve one store. */
+import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { RequestMemory } from '../../protocol/budget/index.ts';
 import { Fixtures, StoreConnection, isFixture, openEmbedded } from '../../embedded/index.ts';
@@ -10,8 +11,10 @@ import type { Env, FileSystem } from '../../io/index.ts';
 import { IllegalArgumentException } from '../../base/model/index.ts';
 import type { Connection } from '../../base/model/index.ts';
 import type { UserClasses } from '../../protocol/wire/index.ts';
+import { readFollowing } from '../../tools/migration/index.ts';
 import { AllowedPaths } from '../access/allowed_paths.ts';
 import type { ClusterFiles } from '../access/cluster_files.ts';
+import { needsPassword, shutOutCluster } from '../access/guards.ts';
 import { checkZnodeParent } from '../zookeeper/index.ts';
 import { announce } from './announce.ts';
 import type { ProtocolServer } from '../net/protocol_server.ts';
@@ -24,9 +27,11 @@ import { LazyHttpServer } from '../http/lazy.ts';
 import { Listener, PortSharing } from '../net/listener.ts';
 import type { ListenerOptions } from '../net/listener.ts';
 import { checkOptionNames } from './option_names.ts';
+import { checkServerGuards, guardsOf } from './planned_listeners.ts';
 import { ServerPlace, uuidOf } from '../net/place.ts';
 import type { HostPort } from '../net/place.ts';
 import { RequestLog } from '../metrics/request_log.ts';
+import { admitByPassword } from '../rpc/admission.ts';
 import { RpcServer } from '../rpc/rpc_server.ts';
 import { RPC_LIMITS } from '../rpc/limits.ts';
 import type { RpcLimits } from '../rpc/limits.ts';
@@ -42,7 +47,8 @@ export const ZOOKEEPER_PORT = 2181;
 
 /**
  * Starts a server; a process may run any number. Throws BindException if a port is unavailable, and
- * IllegalArgumentException for an unusable certificate, key or user, or a misspelt option.
+ * IllegalArgumentException for an unusable certificate, key or user, a misspelt option, or a
+ * listener that lacks a guard.
  */
 export function startServer(options: ServerOptions = {}): Promise<RunningServer> {
   return startServerWith(options, {});
@@ -64,6 +70,8 @@ interface LastingState {
   readonly classes?: UserClasses | undefined;
   /** The connection's store may be replaced; see `KillableServer#renew`. */
   readonly isReplaceable?: boolean;
+  /** A kit or a fixture has started it, so without `allowedPaths` requests may name any path. */
+  readonly isForTests?: boolean | undefined;
 }
 
 export interface KillableServer extends RunningServer {
@@ -86,6 +94,7 @@ export async function startServerWithin(
   const env = options.env ?? realEnv();
   checkSlowRequestMs(options.slowRequestMs);
   if (options.znodeParent !== undefined) checkZnodeParent(options.znodeParent);
+  await checkServerGuards(options);
   // Without an `env`, the store gets a file system of its own, and refuses backups and forks.
   const own = { inMemory: true, ...(options.env && { env }) };
   const connection = options.connection ?? (await openEmbedded(undefined, own));
@@ -131,6 +140,7 @@ class Server implements KillableServer {
   readonly #auth: ApiAuth;
   /** The file system in which the paths of requests are resolved. */
   readonly #fs: FileSystem;
+  readonly #secret = randomBytes(32).toString('hex');
   #tls: ServerTls | null = null;
   #paths: AllowedPaths;
   #hasUsers = false;
@@ -158,7 +168,7 @@ class Server implements KillableServer {
     this.#logger = logger;
     this.#fs = store === null || store.isInMemory ? env.fs : store.env.fs;
     this.#paths = AllowedPaths.unconfined(this.#fs);
-    this.#auth = options.auth ?? named(options.http)?.api?.auth ?? {};
+    this.#auth = guardsOf(options).auth ?? {};
     this.#requests = new RequestLog(env.clock, {
       logger: options.logger,
       slowMs: options.slowRequestMs,
@@ -176,8 +186,12 @@ class Server implements KillableServer {
 
   async start(): Promise<void> {
     const { port, rpc, zookeeper, http, tls, allowedPaths } = this.#options;
-    if (allowedPaths !== undefined)
-      this.#paths = await AllowedPaths.confined(this.#fs, allowedPaths);
+    if (allowedPaths !== undefined || this.#lasting.isForTests !== true) {
+      const own = { folders: () => this.#ownFolders(), secret: this.#secret };
+      this.#paths = await AllowedPaths.confined(this.#fs, allowedPaths ?? [], own);
+    }
+    this.#place.needsPassword = needsPassword(guardsOf(this.#options));
+    this.#store?.service.schema.servers.add(this);
     this.#hasUsers = !new Authenticator(this.#auth).isOpen;
     if (tls !== undefined) this.#tls = await ServerTls.create(tls);
     this.#place.isSecure = tls !== undefined;
@@ -189,13 +203,25 @@ class Server implements KillableServer {
     else await this.#startNamed();
     await this.#startGateways(gateways);
     const { http: httpAddress, rpc: rpcAddress } = this.addresses;
-    await announce(this.connection, httpAddress ?? rpcAddress, this.#tls);
+    await announce(this.connection, httpAddress ?? rpcAddress, this.#tls, this.#secret);
     this.#isAnnounced = true;
     (this.connection as Partial<StoreConnection>).onReplaced?.add(this.#renew);
   }
 
   /** The members of a fixture's connection follow its engine, so HTTP keeps its routes and sockets. */
-  readonly #renew = async (): Promise<void> => this.#served?.renew?.();
+  readonly #renew = async (): Promise<void> => {
+    this.#store?.service.schema.servers.add(this);
+    await this.#served?.renew?.();
+  };
+
+  get #store(): StoreConnection | null {
+    return this.connection instanceof StoreConnection ? this.connection : null;
+  }
+
+  #ownFolders(): (string | undefined)[] {
+    const { files } = this.#lasting;
+    return [this.#store?.backupSchedule?.settings.to, files?.mountDir, files?.snapshotDir];
+  }
 
   async #startShared(port: number, thrift: ProtocolServer | null): Promise<void> {
     const host = this.#options.host ?? HTTP_HOST;
@@ -222,6 +248,8 @@ class Server implements KillableServer {
   }
 
   async #coreProtocols(isOn: (name: CoreName) => boolean): Promise<CoreProtocols> {
+    const following = this.#store && readFollowing(this.#store.service);
+    if (following && isOn('rpc') && this.#place.needsPassword) throw shutOutCluster(following.url);
     return {
       rpc: isOn('rpc') ? (await this.#nativeProtocols()).rpc : null,
       zookeeper: isOn('zookeeper') ? (await this.#nativeProtocols()).zookeeper : null,
@@ -260,7 +288,7 @@ class Server implements KillableServer {
       // Thrift has no passwords either, so it would undo the closing of RPC.
       const isShared = kind.name === 'thrift' && port !== undefined && rpc !== false;
       const options = this.#options[kind.name] ?? (isShared && {});
-      if (options === false) continue;
+      if (options === false || (!kind.isHttp && this.#place.needsPassword)) continue;
       checkGatewayLimits(options.limits ?? {});
       const protocol = kind.open({
         connection: this.connection,
@@ -270,10 +298,7 @@ class Server implements KillableServer {
         requests: this.#requests,
         logger: this.#options.logger,
         auth: this.#auth,
-        parked:
-          this.connection instanceof StoreConnection
-            ? this.connection.service.mutations.parked
-            : undefined,
+        parked: this.#store?.service.mutations.parked,
         place: this.#place,
       });
       this.#protocols.push(protocol);
@@ -306,9 +331,7 @@ class Server implements KillableServer {
     return this.#listen({ host, port, accept: (socket) => protocol.accept(socket) }, isHttp);
   }
 
-  /**
-   * Starts a listener, and notes whether it is exposed. Users protect only one that is all HTTP.
-   */
+  /** Starts a listener, and notes whether it is exposed, as only `trustNetwork` lets it be. */
   async #listen(options: ListenerOptions, isHttp = false): Promise<Listener> {
     const accept = (socket: Socket): void => {
       this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
@@ -320,7 +343,8 @@ class Server implements KillableServer {
       tls: this.#tls,
       logger: this.#logger,
     });
-    const isGuarded = this.#tls?.requiresClientCertificate === true || (isHttp && this.#hasUsers);
+    const asksPassword = this.#place.needsPassword || (isHttp && this.#hasUsers);
+    const isGuarded = asksPassword || this.#tls?.requiresClientCertificate === true;
     if (!listener.isLoopback && !isGuarded) this.exposed.push(listener.address);
     this.#listeners.push(listener);
     return listener;
@@ -380,15 +404,17 @@ class Server implements KillableServer {
 
   #rpcServer({ services }: Served): RpcServer {
     const { connection } = this;
+    const logger = this.#options.logger ?? (connection as StoreConnection).service.logger;
     const protocol = new RpcServer({
       services,
+      admit: this.#place.needsPassword ? admitByPassword(this.#auth, logger) : undefined,
       engine: (connection as StoreConnection | null)?.service,
       env: this.#env,
       limits: this.#rpcLimits(),
       clusterId: this.#place.clusterId,
       memory: this.#memory,
       requests: this.#requests,
-      logger: this.#options.logger ?? (connection as StoreConnection).service.logger,
+      logger,
     });
     this.#protocols.push(protocol);
     return protocol;
@@ -408,6 +434,7 @@ class Server implements KillableServer {
       ...((http?.rpcTunnel ?? isRpcOn) ? { acceptRpc } : {}),
       tls: this.#tls,
       paths: this.#paths,
+      needsPassword: this.#place.needsPassword,
       memory: this.#memory,
       requests: this.#requests,
       ...(logger === undefined ? {} : { logger }),
@@ -431,7 +458,7 @@ class Server implements KillableServer {
 
   async renew(): Promise<void> {
     this.#http?.renew();
-    await this.#served?.renew?.();
+    await this.#renew();
   }
 
   async kill(): Promise<void> {
@@ -459,8 +486,9 @@ class Server implements KillableServer {
 
   async #stopServing(): Promise<void> {
     (this.connection as Partial<StoreConnection>).onReplaced?.delete(this.#renew);
+    this.#store?.service.schema.servers.delete(this);
     try {
-      if (this.#isAnnounced) await announce(this.connection, null, null);
+      if (this.#isAnnounced) await announce(this.connection, null, null, null);
     } finally {
       await Promise.all(this.#listeners.map((listener) => listener.close()));
       this.#sharing?.close();

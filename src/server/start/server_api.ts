@@ -33,7 +33,10 @@ export interface ServerOptions {
   readonly connection?: Connection;
   /** The file system, clock and timers. Default: the real ones. */
   readonly env?: Env;
-  /** The address to listen on. Default 127.0.0.1. */
+  /**
+   * The address to listen on. Default 127.0.0.1. Beyond the loopback, the server needs `auth`,
+   * `tls.clientCa` or `trustNetwork`.
+   */
   readonly host?: string;
   /**
    * One port for RPC, ZooKeeper, HTTP and Thrift 1, which are recognized by a client's first bytes;
@@ -69,21 +72,30 @@ export interface ServerOptions {
         readonly rpcTunnel?: boolean;
       });
   /**
-   * HBase's Thrift 1 API. The shared `port` serves it, unless this or `rpc` is false. A port of
-   * its own is 9090 by default; beside a shared one, it is opened only if it is named.
+   * HBase's Thrift 1 API. The shared `port` serves it, unless this or `rpc` is false, or clients
+   * need a password. A port of its own is 9090 by default; beside a shared one, it is opened only if
+   * it is named.
    */
   readonly thrift?: GatewayOptions | false;
   /** HBase's Thrift 2 API, on port 9091 by default. Absent: off. */
   readonly thrift2?: GatewayOptions;
   /** HBase's REST API, on port 8080 by default. Absent: off. */
   readonly rest?: GatewayOptions;
-  /** Users and tokens for HTTP, REST and `connect()`. Default: those of `http.api`. */
+  /**
+   * Users and tokens, of which every client then needs one. HBase's clients cannot send them, and
+   * need `tls.clientCa` or `trustNetwork`. Default: those of `http.api`.
+   */
   readonly auth?: ApiAuth;
   /** TLS on every listener. Default: none. */
   readonly tls?: TlsOptions;
   /**
+   * Admits everyone who can connect: to RPC and Thrift in spite of `auth`, and on any `host`.
+   * Default false.
+   */
+  readonly trustNetwork?: boolean;
+  /**
    * The folders in which requests may name paths: bulk loads, exports, imports, backups and forks.
-   * Default: any path may be read and written, but a bulk load removes no file.
+   * Default: none but that of the store's automatic backups.
    */
   readonly allowedPaths?: readonly string[];
   /** A request that takes this long is logged and kept in the slow log. Default 100. */

@@ -2,7 +2,7 @@
 import { adminService } from '../admin/index.ts';
 import type { ProtocolServer } from '../net/protocol_server.ts';
 import { extensionService } from '../extension/index.ts';
-import type { ApiAuth } from '../http/api/auth.ts';
+import type { ApiAuth } from '../access/auth.ts';
 import { masterServices } from '../master/index.ts';
 import { Cluster } from '../meta/index.ts';
 import { bootstrapNodeService, registryService } from '../registry/index.ts';

@@ -2,7 +2,6 @@
 import type { RemoteConnection } from '../../protocol/client/index.ts';
 import { resolveGatewayLimits } from '../../protocol/gateway/index.ts';
 import type { ProtocolServer } from '../net/protocol_server.ts';
-import { Authenticator } from '../http/api/index.ts';
 import { Listener } from '../net/listener.ts';
 import { RequestLog } from '../metrics/request_log.ts';
 import type { GatewayOptions } from './server_api.ts';
@@ -24,8 +23,6 @@ interface StandaloneOptions extends Pick<GatewayContext, 'env' | 'memory' | 'log
 
 interface RunningGateways extends AsyncDisposable {
   readonly addresses: Partial<Record<GatewayName, string>>;
-  /** The addresses that other machines can use without authentication. */
-  readonly exposed: readonly string[];
 }
 
 /** Opens the gateways. Throws BindException, or IllegalArgumentException for bad TLS options. */
@@ -33,13 +30,11 @@ export async function startGateways(options: StandaloneOptions): Promise<Running
   const { connection, env, memory, logger, auth, host } = options;
   const tls = options.tls === undefined ? null : await ServerTls.create(options.tls);
   const requests = new RequestLog(env.clock, { logger, slowMs: options.slowRequestMs });
-  const hasUsers = !new Authenticator(auth ?? {}).isOpen;
   const listeners: Listener[] = [];
   const protocols: ProtocolServer[] = [];
   const stopWatching = watchCluster(() => connection.admin.listNamespaces(), options);
   const running = {
     addresses: {} as Partial<Record<GatewayName, string>>,
-    exposed: [] as string[],
     [Symbol.asyncDispose]: async () => {
       stopWatching();
       await Promise.all(listeners.map((listener) => listener.close()));
@@ -59,8 +54,6 @@ export async function startGateways(options: StandaloneOptions): Promise<Running
       const listener = await Listener.start({ host, port, accept, tls, logger });
       listeners.push(listener);
       running.addresses[kind.name] = kind.isHttp ? listener.url : listener.address;
-      const isGuarded = tls?.requiresClientCertificate === true || (kind.isHttp && hasUsers);
-      if (!listener.isLoopback && !isGuarded) running.exposed.push(listener.address);
     }
   } catch (error) {
     await running[Symbol.asyncDispose]();

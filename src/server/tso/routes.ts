@@ -11,7 +11,7 @@ import { addApiScope } from '../http/api/api.ts';
 import { parseKnobChange } from '../http/api/config.ts';
 import { forward, isForwardedTo } from '../http/api/forward.ts';
 import type { RouteDependencies } from '../http/api/dependencies.ts';
-import type { Caller } from '../http/api/auth.ts';
+import type { Caller } from '../access/auth.ts';
 import { jsonBody } from '../http/api/request.ts';
 import { sendAnswer } from '../http/router.ts';
 import { addTsoRoutes } from '../http/api/tso.ts';

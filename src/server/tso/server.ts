@@ -52,7 +52,6 @@ export interface TsoServerOptions {
 interface TsoServer {
   /** The advertised URL. */
   readonly url: string;
-  readonly isLoopback: boolean;
   readonly oracle: FailoverOracle;
   /** Lets running requests finish for a bounded time, then frees the lease. */
   close(): Promise<void>;
@@ -110,7 +109,7 @@ export async function startTsoServer(options: TsoServerOptions): Promise<TsoServ
       await sockets.closeWith(app, env, HTTP_LIMITS);
       await oracle.close();
     };
-    return { url, isLoopback: listener.isLoopback, oracle, close };
+    return { url, oracle, close };
   } catch (error) {
     await listener.close();
     await sockets.closeWith(app, env, HTTP_LIMITS);

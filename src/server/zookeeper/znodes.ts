@@ -49,6 +49,9 @@ export function znodeAt(
   const [, top, name, ...rest] = path.slice(parent.length).split('/');
   if (rest.length > 0) return null;
   if (top === undefined) return folder(TOP_NAMES);
+  // ZooKeeper has no passwords, so it then shows only where the server is.
+  if (cluster.place.needsPassword && (top === 'table' || top === 'namespace'))
+    return name === undefined ? folder([]) : null;
   return name === undefined ? topNode(cluster, top, peer) : lowerNode(cluster, top, name, peer);
 }
 

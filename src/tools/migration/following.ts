@@ -14,8 +14,8 @@ const NAME = 'pull.follow';
 const COPY = 'pull.copy.';
 const STALL = 'pull.stall.';
 
-interface HasManifest {
-  readonly manifest: ManifestReader;
+interface HasManifest<Reader = Pick<ManifestReader, 'get'>> {
+  readonly manifest: Reader;
 }
 
 export interface Following {
@@ -76,7 +76,7 @@ export function saveFollowedCopy(
   return save(engine, COPY + table, copy);
 }
 
-export function readStalls({ manifest }: HasManifest): Stall[] {
+export function readStalls({ manifest }: HasManifest<ManifestReader>): Stall[] {
   return Array.from(settingsUnder(manifest, STALL).values(), (text) => JSON.parse(text) as Stall);
 }
 

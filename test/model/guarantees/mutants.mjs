@@ -256,6 +256,13 @@ export const MUTANTS = [
     to: '',
   },
   {
+    promise: 'A server with users or tokens',
+    name: "HBase's services need no password",
+    file: 'src/server/rpc/admission.ts',
+    from: 'SELF_GUARDED.has(name) ||',
+    to: 'true ||',
+  },
+  {
     promise: 'Client certificates',
     name: 'a client needs no certificate',
     file: 'src/server/net/tls.ts',

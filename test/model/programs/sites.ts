@@ -189,7 +189,11 @@ class Served extends Site {
     const store = await this.openStore();
     return {
       store,
-      server: await this.setting.library.startServer({ connection: store, port: 0 }),
+      server: await this.setting.library.startServer({
+        connection: store,
+        port: 0,
+        allowedPaths: ['/'],
+      }),
     };
   }
 

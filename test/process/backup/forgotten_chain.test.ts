@@ -46,7 +46,11 @@ test('an open warns once of more than 1 GiB, and ends no chain', async () => {
 test('commands on a server repeat the warning, and the named one releases the WAL', async () => {
   const { db, dir, to, id, segments } = await forgetChain();
   await using _ = db;
-  await using server = await startServer({ ...OWN_PORTS, connection: db });
+  await using server = await startServer({
+    ...OWN_PORTS,
+    connection: db,
+    allowedPaths: [`${dir}/..`],
+  });
   const run = async (...argv: string[]) => {
     let stderr = '';
     const status = await runCli([...argv, '--server', server.addresses.http!], {

@@ -249,10 +249,10 @@ test('a protocol that is off is off on the shared port', async () => {
   await run.status;
 });
 
-test('the shared port without HTTP keeps the others, and users do not guard them', async () => {
+test('the shared port without HTTP keeps the others, and on a trusted network users do not guard them', async () => {
   const config = `${dir}/cellar.json`;
   writeFileSync(config, JSON.stringify({ http: { users: [{ name: 'a', password: 'b' }] } }));
-  const run = new Run({ port: 0, httpPort: 'off', config });
+  const run = new Run({ port: 0, httpPort: 'off', config, trustNetwork: true });
   const { http, rpc } = (await run.ready()) as Ready & { rpc: string };
   expect(http).toBeNull();
   await expect(fetch(`http://${rpc}/health`)).rejects.toThrow('fetch failed');

@@ -54,7 +54,7 @@ test("connect() needs an administrator, and HBase's protocol has no vacuum", asy
     return await (db as ServerConnection).admin.vacuum('t');
   };
   const refusal = 'needs an administrator';
-  await expect(vacuum({})).rejects.toThrow(refusal);
+  await expect(vacuum({})).rejects.toThrow('needs a user');
   await expect(vacuum({ credentials: { user: 'job', password: 'two' } })).rejects.toThrow(refusal);
   await expect(vacuum({ credentials: { user: 'root', password: 'one' } })).resolves.toMatchObject({
     table: 't',

@@ -10,7 +10,7 @@ test('backups and settings', async () => {
   onTestFinished(() => rmSync(top, { recursive: true }));
   const at = (name: string) => path.join(top, name);
   await using store = await open(at('store'));
-  await using server = await startServer({ connection: store });
+  await using server = await startServer({ connection: store, allowedPaths: [top] });
   await using db = await connect(`hbase+rpc://${server.addresses.rpc}`);
   if (db.kind !== 'cellar') throw new Error('the server did not announce its extension');
   await db.admin.createTable({ name: 't', families: ['f'] });

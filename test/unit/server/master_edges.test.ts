@@ -1,5 +1,6 @@
 /** MasterService where calls overlap, and where they ask for what must not be. */
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { openEmbedded } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import type { RunningServer } from '../../../src/server/index.ts';
@@ -21,8 +22,8 @@ let store: StoreConnection;
 let master: FrameClient;
 
 beforeEach(async () => {
-  server = await startServer({ port: 0 });
-  store = server.connection as StoreConnection;
+  store = await openEmbedded(undefined, { inMemory: true, acceptCoprocessors: true });
+  server = await startServer({ connection: store, port: 0 });
   await store.admin.createTable({ name: 't', families: ['f'], SPLITS: ['b', 'c', 'd'] });
   master = await FrameClient.connect(server.addresses.rpc!, { service: 'MasterService' });
 });
@@ -30,6 +31,7 @@ beforeEach(async () => {
 afterEach(async () => {
   master.close();
   await server.close();
+  await store.close();
 });
 
 const field = (number: number, value: Uint8Array): MessageWriter =>
@@ -160,7 +162,7 @@ test('a request of millions of fields, packed or not, and a truncated one are re
   );
 });
 
-test('coprocessors that will not run are warned of', async () => {
+test('accepted coprocessors, which will not run, are logged', async () => {
   const warn = vi.spyOn(store.engine.logger, 'warn');
   onTestFinished(() => warn.mockRestore());
   const coprocessors = {

@@ -81,7 +81,7 @@ test('a port in use is named', async () => {
 
 test('an address of another machine is refused by name', async () => {
   // 192.0.2.0/24 is for documentation: no machine has it.
-  await expect(start(new FakeConnection(), { host: '192.0.2.1' })).rejects.toThrow(
+  await expect(startServer({ host: '192.0.2.1', trustNetwork: true })).rejects.toThrow(
     '192.0.2.1 is not an address of this machine',
   );
 });

@@ -23,8 +23,6 @@ _OUTPUT_LINES_MAX = 200
 _OWN_ERROR = '\n{"error":'
 # These describe the developer's own store, which tests must not open or reset.
 _HIDDEN_VARIABLES = ("CELLAR_DATA", "CELLAR_CONFIG")
-# This is a variable so that both --accept-coprocessors and --set override it.
-_DEFAULT_VARIABLES = {"CELLAR_ACCEPT_COPROCESSORS": "false"}
 # A log line of level warn or above. Slow requests are left out: a test machine has many.
 _WARNING = re.compile(r'\{"level":[456]0,(?!.*"msg":"slow request")')
 _LOG = logging.getLogger("cellardb")
@@ -65,7 +63,7 @@ class ServerProcess:
         # Above one only after a caller was interrupted, or gave up, before its outcome arrived.
         self._outcomes_due = 0
         self._command_lock = threading.Lock()
-        variables = {**_DEFAULT_VARIABLES, **os.environ, "CELLAR_KIT": "python"}
+        variables = {**os.environ, "CELLAR_KIT": "python"}
         self._process = subprocess.Popen(
             command,
             stdin=subprocess.PIPE,

@@ -24,7 +24,7 @@ export function refuseNewCoprocessors(old: TableSchema | null, next: TableSchema
     const name = (coprocessor.split('|')[1] ?? coprocessor).trim();
     if (known.includes(coprocessor) || STOCK_ENDPOINT.test(name)) continue;
     throw new DoNotRetryIOException(
-      `Table ${next.name} names the coprocessor ${name}, which Cellar cannot run. To go on without it, start the server with --accept-coprocessors (in the Java kit's Configuration: cellar.accept.coprocessors=true)`,
+      `Table ${next.name} names the coprocessor ${name}, which Cellar cannot run. To go on without it, start the server with --accept-coprocessors (in open: acceptCoprocessors; in the Java kit's Configuration: cellar.accept.coprocessors=true)`,
     );
   }
 }

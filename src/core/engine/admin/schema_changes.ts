@@ -110,6 +110,8 @@ export class SchemaChanges {
   readonly #mutex = new Mutex();
   /** A lift compacts outside `#mutex`, for which backups and splits wait. */
   readonly #lifts = new Mutex();
+  /** The servers of this store. Their clients expect coprocessors to run, as on HBase. */
+  readonly servers: Set<object> = new Set();
   /** Runs with the table's write barrier closed. */
   dropGuard: DropGuard = () => Promise.resolve();
   /** Is called once a table has been placed, altered or enabled. It must not throw. */
@@ -414,7 +416,8 @@ export class SchemaChanges {
 
   #checkChange(old: TableSchema | null, next: TableSchema): void {
     refuseNewFaults(old, next, this.#defaults);
-    if (!this.#deps.settings.acceptCoprocessors) refuseNewCoprocessors(old, next);
+    if (!(this.#deps.settings.acceptCoprocessors ?? this.servers.size === 0))
+      refuseNewCoprocessors(old, next);
   }
 
   async #alter(

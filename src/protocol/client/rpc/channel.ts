@@ -98,11 +98,17 @@ export class Channel {
   #timerDueMs = Infinity;
   isClosed = false;
 
-  constructor(address: Address, service: string, settings: Settings, env: ClientEnv) {
+  constructor(
+    address: Address,
+    service: string,
+    settings: Settings,
+    env: ClientEnv,
+    authorization?: string,
+  ) {
     this.#address = address;
     this.#settings = settings;
     this.#env = env;
-    this.#open(service).catch((error: unknown) => this.close(error));
+    this.#open(service, authorization).catch((error: unknown) => this.close(error));
   }
 
   /** Returns the decoded response. Throws the server's error, or Unanswered. */
@@ -133,7 +139,7 @@ export class Channel {
     for (const call of [...this.#calls.values()]) this.#fail(call, reason, ranNone);
   }
 
-  async #open(service: string): Promise<void> {
+  async #open(service: string, authorization: string | undefined): Promise<void> {
     const address = this.#address;
     const { tls, kerberos, user, dial, connectTimeoutMs } = this.#settings;
     const timer = this.#env.timers.after(connectTimeoutMs, () => {
@@ -150,7 +156,9 @@ export class Channel {
       if (socket.destroyed) throw closed;
       socket.on('close', () => this.#lost(closed));
       socket.on('data', (chunk: Buffer) => this.#receive(chunk)).resume();
-      this.#out.raw(encodeConnectionHeader(service, kerberos === null ? user : null));
+      this.#out.raw(
+        encodeConnectionHeader(service, kerberos === null ? user : null, authorization),
+      );
       this.#socket = socket;
     } finally {
       timer.cancel();

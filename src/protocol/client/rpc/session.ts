@@ -36,6 +36,8 @@ export class Session {
   readonly policies: DescribedPolicies;
   /** The tables that have typed tables with a key of parts. HBase's calls carry no descriptor. */
   readonly keyedTables: Map<string, KeyedTable> = new Map();
+  /** Set once the server is known to be Cellar, so that Apache HBase never gets a password. */
+  authorization: string | undefined;
   /** By service, then by address. */
   readonly #channels = new Map<string, Map<string, Channel>>();
   #nonceGroup = 0n;
@@ -87,7 +89,7 @@ export class Session {
       this.#channels.set(service, (channels = new Map<string, Channel>()));
     const known = channels.get(address.key);
     if (known?.isClosed === false) return known;
-    const channel = new Channel(address, service, this.settings, this.env);
+    const channel = new Channel(address, service, this.settings, this.env, this.authorization);
     channels.set(address.key, channel);
     return channel;
   }

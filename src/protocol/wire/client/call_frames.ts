@@ -2,7 +2,7 @@
 import { putU32 } from '../../../base/cell/index.ts';
 import type { ProtoReader } from '../proto_reader.ts';
 import { ProtoWriter } from '../proto_writer.ts';
-import { CLIENT_URL, MAGIC, RPC_VERSION } from '../rpc_header.ts';
+import { AUTHORIZATION_FIELD, CLIENT_URL, MAGIC, RPC_VERSION } from '../rpc_header.ts';
 
 /** Carries tags, so that cells keep their own TTL. Cells without tags are as in KeyValueCodec. */
 const CODEC = 'org.apache.hadoop.hbase.codec.KeyValueCodecWithTags';
@@ -22,7 +22,11 @@ export function encodePreamble(authentication: number): Uint8Array {
 }
 
 /** Returns a ConnectionHeader after its length. With Kerberos `user` is null: the ticket names it. */
-export function encodeConnectionHeader(service: string, user: string | null): Uint8Array {
+export function encodeConnectionHeader(
+  service: string,
+  user: string | null,
+  authorization?: string,
+): Uint8Array {
   const writer = new ProtoWriter();
   writer.at = 4;
   if (user !== null) {
@@ -38,6 +42,7 @@ export function encodeConnectionHeader(service: string, user: string | null): Ui
   const { revision, user: builder, date, srcChecksum } = VERSION_INFO;
   for (const required of [revision, builder, date, srcChecksum]) writer.string(required, '');
   writer.end(version);
+  if (authorization !== undefined) writer.string(AUTHORIZATION_FIELD, authorization);
   putU32(writer.buf, 0, writer.at - 4);
   return writer.take();
 }

@@ -6,7 +6,7 @@ import type { Fixtures } from '../../../embedded/index.ts';
 import type { RequestLog } from '../../metrics/request_log.ts';
 import type { ServerTls } from '../../net/tls.ts';
 import { addResponseHook } from '../large_responses.ts';
-import { Authenticator } from './auth.ts';
+import { Authenticator } from '../../access/auth.ts';
 import { addBodyHooks } from './body.ts';
 import { addCellPageRoute } from './bulk/cell_pages.ts';
 import { addChangesRoute } from './changes.ts';

@@ -5,7 +5,7 @@ import type { StoreConnection } from '../../../embedded/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type { AllowedPaths } from '../../access/allowed_paths.ts';
 import type { BodyDeadlines } from '../deadlines.ts';
-import type { ApiAuth, Authenticator } from './auth.ts';
+import type { ApiAuth, Authenticator } from '../../access/auth.ts';
 
 /** The settings of the HTTP routes under `/api`. */
 export interface ApiOptions {
@@ -30,6 +30,8 @@ export interface ApiOptions {
 export interface ApiDependencies extends RouteDependencies {
   readonly connection: StoreConnection;
   readonly paths: AllowedPaths;
+  /** The server admits none of HBase's clients. */
+  readonly needsPassword: boolean;
   readonly deadlines: BodyDeadlines;
   readonly reads: ReadMemory;
 }

@@ -4,7 +4,7 @@ import { judgeHealth } from '../../metrics/health.ts';
 import { REQUEST_BOUNDS_MS } from '../../metrics/request_log.ts';
 import type { RequestLog } from '../../metrics/request_log.ts';
 import { routeOf } from '../routes.ts';
-import type { Caller } from './auth.ts';
+import type { Caller } from '../../access/auth.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import type { Router } from '../router.ts';
 import type { StatusJson } from './shapes.ts';

@@ -15,6 +15,7 @@ import { runForCommand, taskOf } from '../../../tools/tasks/index.ts';
 import type { WorkFigures } from '../../../tools/work/index.ts';
 import type { Task, TaskWork } from '../../../tools/tasks/index.ts';
 import { StoreException, toError } from '../../../io/index.ts';
+import { shutOutCluster } from '../../access/guards.ts';
 import { countedStream, whenClosed } from '../large_responses.ts';
 import { warningsMember } from '../warnings.ts';
 import type { ApiDependencies } from './dependencies.ts';
@@ -32,7 +33,9 @@ export function addTaskRoute(router: Router, deps: ApiDependencies): void {
     const { client = { protocol: 1 }, ...members } = await jsonBody(request);
     checkProtocol({ ...(client as object) }, 'the command', 'the server');
     const task = taskOf(richOf(members));
-    await deps.paths.checkTask(task);
+    await deps.paths.of(client).checkTask(task);
+    if (deps.needsPassword && task.task === 'pull' && task.options.follow !== undefined)
+      throw shutOutCluster(task.url);
     const lines = new PassThrough();
     whenClosed(reply, () => lines.destroy());
     const closing = warningsMember(request);

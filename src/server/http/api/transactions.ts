@@ -17,7 +17,7 @@ import { lazyList } from './lazy_json.ts';
 import { addJsonRead } from './read_responses.ts';
 import type { JsonRead } from './read_responses.ts';
 import type { ApiDependencies } from './dependencies.ts';
-import type { Caller } from './auth.ts';
+import type { Caller } from '../../access/auth.ts';
 import {
   badRequest,
   bigintOf,

@@ -15,7 +15,7 @@ beforeEach(async () => {
   cli = new CliHarness();
   store = await openEmbedded('store', { env: cli.env });
   const api = { auth: { users: [{ name: 'root', password: 'secret', admin: true }] } };
-  server = await startServer({ connection: store, http: { port: 0, api } });
+  server = await startServer({ connection: store, http: { port: 0, api }, allowedPaths: ['/'] });
   address = server.addresses.http!;
   await store.setAddress(address);
   await store.admin.createTable({ name: 't', families: ['f'] });
@@ -215,7 +215,12 @@ test('a server in memory exports to the machine’s files, and imports from them
   await using memory = await openEmbedded();
   await memory.admin.createTable({ name: 't', families: ['f'] });
   await memory.table('t').put('m', { 'f:q': '1' });
-  await using own = await startServer({ connection: memory, env: cli.env, http: { port: 0 } });
+  await using own = await startServer({
+    connection: memory,
+    env: cli.env,
+    http: { port: 0 },
+    allowedPaths: ['/'],
+  });
   const run = (command: string): Promise<unknown> =>
     cli.run(words(`${command} --server ${own.addresses.http}`));
   expect(await run('export --all /out --format jsonl')).toMatchObject({ status: 0 });

@@ -43,7 +43,7 @@ async function serve(name: string, tables: readonly string[]): Promise<Served> {
   const connection = await openEmbedded(path.join(top, name), OPTIONS);
   closers.push(() => connection.close());
   for (const table of tables) await connection.admin.createTable({ name: table, families: ['f'] });
-  const server = await startServer({ connection, http: { port: 0 } });
+  const server = await startServer({ connection, http: { port: 0 }, allowedPaths: [top] });
   closers.push(() => server.close());
   const url = server.addresses.http!;
   const verbs = await RemoteTransactions.connect(new ApiClient({ url, env }));

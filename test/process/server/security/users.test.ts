@@ -128,11 +128,13 @@ test("another origin's page cannot change anything with a browser's cached login
   expect(await post('/api/tso', { origin, authorization: 'Bearer x' })).toBe(200);
 });
 
-test('a listener beyond loopback is exposed unless its callers must authenticate', async () => {
+test('a listener beyond loopback is exposed only on a trusted network', async () => {
   const ports = { rpc: { port: 0 }, http: { port: 0 } };
   const auth = { tokens: [{ name: 'a', token: 'x' }] };
   expect((await serverWithTable(ports)).exposed).toEqual([]);
-  expect((await serverWithTable({ ...ports, host: '0.0.0.0' })).exposed).toHaveLength(2);
-  const { exposed, addresses } = await serverWithTable({ ...ports, host: '0.0.0.0', auth });
+  expect((await serverWithTable({ ...ports, host: '0.0.0.0', auth })).exposed).toEqual([]);
+  const trusted = { ...ports, host: '0.0.0.0', trustNetwork: true };
+  expect((await serverWithTable(trusted)).exposed).toHaveLength(2);
+  const { exposed, addresses } = await serverWithTable({ ...trusted, auth });
   expect(exposed).toEqual([addresses.rpc]);
 });

@@ -13,7 +13,7 @@ let server: RunningServer;
 beforeEach(async () => {
   cli = new CliHarness();
   store = await openEmbedded('store', { env: cli.env, transactions: { txn_spill_bytes: 100 } });
-  server = await startServer({ connection: store, http: { port: 0 } });
+  server = await startServer({ connection: store, http: { port: 0 }, allowedPaths: ['/'] });
   await store.admin.createTable({ name: 't', families: ['f'] });
   await store.table('t').put('r', { 'f:q': '1' }, { ts: 5 });
 });

@@ -109,12 +109,12 @@ test('every method of an embedded store but getSync is there', async () => {
   expect(missing(store.table('t'), db.table('t'))).toEqual(['getSync']);
 });
 
-test("the server's users guard the oracle, settings, backups and two-phase transactions", async () => {
+test('on a trusted network, users guard the oracle, settings, backups and two-phase transactions', async () => {
   const auth = {
     users: [{ name: 'u', password: 'p' }],
     tokens: [{ name: 'a', token: 's', admin: true }],
   };
-  await using server = await startServer({ port: 0, http: { api: { auth } } });
+  await using server = await startServer({ port: 0, trustNetwork: true, http: { api: { auth } } });
   const allowed = async (credentials: object) => {
     await using db = await connectToCellar(`hbase+rpc://${server.addresses.rpc}`, { credentials });
     const calls = [

@@ -24,7 +24,7 @@ beforeEach(async () => {
   connection = await openEmbedded(`${dir}/store`);
   await connection.admin.createTable({ name: 't', families: ['f'] });
   name = (await connection.regions('t'))[0]!.name;
-  server = await startServer({ connection, port: 0 });
+  server = await startServer({ connection, port: 0, allowedPaths: [dir, GOLDEN] });
   client = await FrameClient.connect(server.addresses.rpc!);
 });
 

@@ -3,9 +3,9 @@ import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs
 import { describe, expect, test } from 'vitest';
 import { connect } from '../../../../src/protocol/client/index.ts';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
-import { realEnv } from '../../../../src/io/index.ts';
+import { OWN_PEER, realEnv } from '../../../../src/io/index.ts';
 import { AllowedPaths } from '../../../../src/server/access/allowed_paths.ts';
-import { startServer } from '../../../../src/server/index.ts';
+import { startServer, startServerWith } from '../../../../src/server/index.ts';
 import type { RunningServer } from '../../../../src/server/index.ts';
 import { MessageWriter } from '../../../../src/protocol/wire/index.ts';
 import { FrameClient } from '../rpc/frame_client.ts';
@@ -80,6 +80,28 @@ test('tasks are refused outside the roots, before anything is written', async ()
   expect(allowed).toEqual([200, expect.stringContaining('"result"')]);
 });
 
+test('without roots a task may name only the folder of the automatic backups', async () => {
+  const backup = { to: `${dir}/automatic` };
+  await using connection = await openEmbedded(`${dir}/backed-up`, { env, backup });
+  await using server = await serverWithTable({ connection, port: 0 });
+  await connection.table('t').put('r', { 'f:q': 'v' });
+  await connection.backups.sync();
+  const statusOf = async (task: object): Promise<number> => {
+    const request = { method: 'POST', body: JSON.stringify(task) };
+    const response = await fetch(`${server.addresses.http}/api/admin/tasks`, request);
+    await response.text();
+    return response.status;
+  };
+  const client = { ...OWN_PEER, folderSecret: 'a guess' };
+  expect(await statusOf({ task: 'export', out: `${dir}/unoffered`, client })).toBe(403);
+  expect(await statusOf({ task: 'backup', dest: `${backup.to}/../unoffered` })).toBe(403);
+  expect(await statusOf({ task: 'backup', dest: 's3://acme/shop' })).toBe(403);
+  expect(existsSync(`${dir}/unoffered`)).toBe(false);
+  const options = { tables: ['t'], rename: { t: 'u' } };
+  expect(await statusOf({ task: 'restore', dest: backup.to, options })).toBe(200);
+  expect(await connection.table('u').count()).toBe(1);
+});
+
 describe('a bulk load', () => {
   const exported = (async (): Promise<string> => {
     await using db = await openEmbedded();
@@ -105,9 +127,10 @@ describe('a bulk load', () => {
     return method === 'PrepareBulkLoad' ? response.text(1)!.replace('file:', '') : '';
   }
 
-  test('without roots removes files only from the staging folder', async () => {
+  test("on a kit's server removes files only from the staging folder", async () => {
     await using connection = await openEmbedded(`${dir}/store`, { env });
-    await using server = await serverWithTable({ connection, port: 0 });
+    await using server = await startServerWith({ connection, port: 0 }, { isForTests: true });
+    await connection.admin.createTable({ name: 't', families: ['f'] });
     const foreign = await hfileIn(`${outside}/kept`);
     await overRpc(server, 'BulkLoadHFile', foreign);
     expect([existsSync(foreign), await connection.table('t').count()]).toEqual([true, 1]);
@@ -121,6 +144,17 @@ describe('a bulk load', () => {
     const moving = remote.admin.bulkLoad('t', `${outside}/kept`, { move: true });
     await expect(moving).rejects.toThrow(/without move/);
     expect([existsSync(foreign), existsSync(staged)]).toEqual([true, false]);
+  });
+
+  test('without roots reads only from the staging folder', async () => {
+    await using connection = await openEmbedded(`${dir}/bare`, { env });
+    await using server = await serverWithTable({ connection, port: 0 });
+    const foreign = await hfileIn(`${outside}/private`);
+    await expect(overRpc(server, 'BulkLoadHFile', foreign)).rejects.toThrow(/--allow-path/);
+    expect(await connection.table('t').count()).toBe(0);
+    const staging = await overRpc(server, 'PrepareBulkLoad');
+    await overRpc(server, 'BulkLoadHFile', await hfileIn(`${staging}/t`));
+    expect(await connection.table('t').count()).toBe(1);
   });
 
   test('with roots reads and moves only inside them', async () => {

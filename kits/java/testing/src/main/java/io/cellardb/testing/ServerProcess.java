@@ -84,8 +84,6 @@ final class ServerProcess {
     // These describe the developer's own store, which tests must not open or reset.
     builder.environment().remove("CELLAR_DATA");
     builder.environment().remove("CELLAR_CONFIG");
-    // This is a variable so that both --accept-coprocessors and --set override it.
-    builder.environment().putIfAbsent("CELLAR_ACCEPT_COPROCESSORS", "false");
     process = builder.start();
     // The log has a pipe of its own, so that no part of it can land within a call.
     logReader = startThread("cellar-log", this::readLog);

@@ -3,14 +3,14 @@
  * A server without users and tokens treats every caller as an administrator.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { Mutex } from '../../../io/index.ts';
+import { Mutex } from '../../io/index.ts';
 import {
   IllegalArgumentException,
   RegionTooBusyException,
   checkOptionNames,
-} from '../../../base/model/index.ts';
-import { matchesHash, parsePasswordHash } from '../../access/password_hash.ts';
-import type { PasswordHash } from '../../access/password_hash.ts';
+} from '../../base/model/index.ts';
+import { matchesHash, parsePasswordHash } from './password_hash.ts';
+import type { PasswordHash } from './password_hash.ts';
 
 /** A user has either `password` or `passwordHash`. */
 export interface ApiUser {

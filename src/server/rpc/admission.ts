@@ -1,0 +1,30 @@
+/** Admits the RPC connections of a server whose users and tokens are its only guard. */
+import type { Logger } from '../../core/engine/index.ts';
+import { EXTENSION_SERVICE } from '../../protocol/wire/extension/index.ts';
+import { Authenticator } from '../access/auth.ts';
+import type { ApiAuth } from '../access/auth.ts';
+import { admitHBaseClients } from '../access/guards.ts';
+import { AccessDeniedException } from '../errors.ts';
+import type { Admit } from './context.ts';
+import type { RpcService } from './service.ts';
+
+/** The registry only says where the server is, and CellarService checks each of its calls. */
+const SELF_GUARDED: ReadonlySet<string> = new Set(['ClientMetaService', EXTENSION_SERVICE]);
+
+const REFUSAL = `this server needs a right password or token, and HBase's clients, push and pull cannot send one. To admit them, let the server ${admitHBaseClients()}`;
+
+/** HBase's clients do not retry this exception, as they would a closed connection. */
+function refuse(): never {
+  throw new AccessDeniedException(REFUSAL);
+}
+
+/** Returns the check of RPC connections under which every call fails without credentials. */
+export function admitByPassword(auth: ApiAuth, logger: Logger): Admit {
+  const authenticator = new Authenticator(auth);
+  return async (service, authorization): Promise<RpcService> => {
+    const { name, methods } = service;
+    if (SELF_GUARDED.has(name) || (await authenticator.authenticate(authorization))) return service;
+    logger.warn({ service: name }, `refused a client: ${REFUSAL}`);
+    return { name, methods: new Map(Array.from(methods.keys(), (method) => [method, refuse])) };
+  };
+}
