@@ -17,10 +17,12 @@ COPY --from=build /build/node_modules node_modules
 COPY --from=build /build/dist dist
 COPY --from=build /build/data data
 COPY --from=build /build/scripts/health_check.mjs scripts/
-RUN mkdir /data && chown node:node /data
-USER node
+RUN mkdir /data && chown 1000:1000 /data
+# The user node, by number, so that Kubernetes can verify runAsNonRoot.
+USER 1000
 VOLUME /data
 EXPOSE 16020
 HEALTHCHECK --interval=10s --timeout=3s --start-period=5s \
   CMD node scripts/health_check.mjs 16020 1
+# It starts only with a guard among its arguments: --config, --tls-client-ca or --trust-network.
 ENTRYPOINT ["node", "dist/cli/main.cjs", "serve", "/data", "--host", "0.0.0.0", "--port", "16020"]

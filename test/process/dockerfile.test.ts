@@ -1,5 +1,5 @@
 /** The Dockerfile, which no test can build: what it copies is there, its ports agree, and its commands do what they should. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -87,7 +87,7 @@ test('both stages have a Node that the package takes, and the image has what the
 
 test('it runs without rights, over a folder that is its own, and one port is named everywhere', () => {
   const user = one('USER');
-  expect(user).toBe('node');
+  expect(user).toBe('1000');
   const volume = one('VOLUME');
   expect(all(image, 'RUN').join('\n')).toContain(`chown ${user}:${user} ${volume}`);
   const names = image.map(({ name }) => name);
@@ -147,8 +147,16 @@ describe.runIf(process.platform === 'linux')('the command of the image', () => {
     return { at, server, exited };
   }
 
+  test('refuses to start without a guard, and names the choices', () => {
+    const data = path.join(folder, 'unguarded');
+    const args = entry.slice(1).map((word) => (word === one('VOLUME') ? data : word));
+    const { status, stderr } = spawnSync(process.execPath, args, { cwd: ROOT, timeout: 30_000 });
+    expect(String(stderr)).toMatch(/--config.*--tls-client-ca.*--trust-network/);
+    expect([status, existsSync(data)]).toEqual([2, false]);
+  });
+
   test('serves, is reported healthy, and ends on SIGTERM', async () => {
-    const { at, server, exited } = await serve();
+    const { at, server, exited } = await serve('--trust-network');
     expect(await health(at, server.pid!)).toBe(0);
     server.kill('SIGTERM');
     expect(await exited).toEqual([0, null]);
