@@ -42,7 +42,7 @@ export function planHeader(
 ): LoadPlan {
   // The stored bytes in a file of `scan` could mislead the detection.
   const [first] = sampleAs(sample, DUMP_DIALECT).records;
-  const isScanned = first?.line === 1 && isDump(first.fields);
+  const isScanned = first?.line === 1 && isDump(first.fields, context.saved);
   // A program that has put every field in quotes has lost which of the empty ones are values.
   const marksEmpty =
     isScanned && given.skipEmpty !== true && sample.toString('latin1', 0, 4) === 'row,';

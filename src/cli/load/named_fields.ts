@@ -97,7 +97,7 @@ export class NamedRows {
     };
     const { key, tsColumn } = flags;
     this.#typed =
-      flags.typed === true || isDump(names)
+      flags.typed === true || isDump(names, context.saved)
         ? new TypedFields(context.saved, context.conventions, source, flags.decimalComma === true)
         : null;
     const given = key?.split(',').map((one) => find('--key', one));
@@ -362,7 +362,11 @@ export class NamedRows {
       } catch (error) {
         if (!(error instanceof RangeError)) throw error;
         const mayBeDecimal = isNumber && this.#flags.decimalComma !== true && /\d,\d+$/.test(text);
-        const hint = mayBeDecimal ? '; if its comma is a decimal mark, give --decimal-comma' : '';
+        const isRecorded = type !== undefined && this.#typeOf(name) === undefined;
+        const other = isRecorded ? "; --typed reads a spreadsheet's numbers and dates" : '';
+        const hint = mayBeDecimal
+          ? '; if its comma is a decimal mark, give --decimal-comma'
+          : other;
         throw new IllegalArgumentException(`column ${name}: ${error.message}${hint}`);
       }
     };

@@ -40,15 +40,25 @@ export interface TypedSource {
 /** Returns the value of a field. `isLiteral`: it is JSON other than a string. Throws RangeError. */
 export type Encoder = (text: string, isLiteral: boolean) => LineValue;
 
+const isQualified = (name: string): boolean => /^[^\s:;|]+:(?!\s)/.test(name);
+
 /** Returns whether these are the names that `scan` and the console write without `--typed`. */
-const isScanHeader = ([key, ...columns]: readonly string[]): boolean =>
-  key === 'row' && columns.every((name) => /^[^\s:;|]+:(?!\s)/.test(name));
+const isScanHeader = (names: readonly string[]): boolean =>
+  names.includes('row') && names.every((name) => name === 'row' || isQualified(name));
 
 const isTypedKey = (name: string = ''): boolean => name.toLowerCase() === TYPED_KEY;
 
-/** Returns whether a file with these names is a dump of `scan` or the console, and so has `\xNN`. */
-export const isDump = (names: readonly string[]): boolean =>
-  isTypedKey(names[0]) || isScanHeader(names);
+/**
+ * Returns whether a file with these names is a dump of `scan` or the console, and so has `\xNN`.
+ * A spreadsheet or `jq -S` may have moved its key.
+ */
+export function isDump(names: readonly string[], saved: SavedTypes): boolean {
+  const [first = ''] = names;
+  const isColumn = (name: string): boolean => name === first || name.endsWith(`:${first}`);
+  const mayBeMoved =
+    isQualified(first) || [...saved.fields.keys(), ...saved.maps.keys()].some(isColumn);
+  return isScanHeader(names) || isTypedKey(first) || (mayBeMoved && names.some(isTypedKey));
+}
 
 const looseName = (name: string): string => name.toLowerCase().replaceAll(/[\s_-]/g, '');
 
@@ -123,7 +133,10 @@ export class TypedFields {
       this.isField(one) || this.findMap(one) !== undefined || one.toLowerCase() === TYPED_DEADLINE;
     // A spreadsheet may have moved the key. Beside another key, `_row` is an ordinary column.
     if (names.some(isTypedKey) && !this.isField(TYPED_KEY))
-      this.#isTyped ||= given === undefined ? isValue(names[0]!) : isTypedKey(given.join());
+      this.#isTyped ||=
+        given === undefined
+          ? isValue(names[0]!) || isQualified(names[0]!)
+          : isTypedKey(given.join());
     const whole = names.find((one) => this.#isWholeKey([one]));
     const found = given ?? [whole ?? names[0] ?? ''];
     if (given === undefined && isValue(found[0]!)) {

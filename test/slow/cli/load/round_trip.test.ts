@@ -145,6 +145,15 @@ test.for([
   expect((await db.table('t').get('r'))!.text(column!)).toBe('C:\\x41');
 });
 
+test.for(['f:a,row\n\\x40a,r\n', 'f:a,_row\n\\x40a,r\n', '{"f:a":"\\\\x40a","row":"r"}\n'])(
+  'the dump %j, whose key was moved, gives its cells',
+  async (stdin) => {
+    const cli = new CliHarness(open);
+    await cli.run(words('load t - --create'), { stdin });
+    expect(await cellsOf(cli, 't')).toEqual(['72 f:61 4061']);
+  },
+);
+
 test('a dump whose fields were all put in quotes gets no empty cells', async () => {
   const cli = new CliHarness(open);
   await cli.run(words('load t - --create'), { stdin: '"row","f:a","f:b"\n"r","\\x40a",""\n' });
