@@ -10,6 +10,7 @@ import {
   shown,
   DURATION_FORMS,
   parseDuration,
+  refuseMinutes,
 } from '../base/model/index.ts';
 import { parseAmount } from './named_options.ts';
 
@@ -25,7 +26,7 @@ export interface BackupScheduleOptions {
   readonly to: string;
   /** The interval of incremental backups. Default: one minute. */
   readonly every?: number | string | undefined;
-  /** How far back the store stays restorable, always with a unit. Default: seven days. */
+  /** How far back the store stays restorable, always with a unit other than `m`. Default: seven days. */
   readonly keep?: string | undefined;
   /** How long `close` waits for the last backup. Default: ten seconds. */
   readonly closeTimeout?: number | string | undefined;
@@ -118,10 +119,13 @@ function parseDestination(to: unknown, fs: FileSystem): string {
 
 /** A number that was meant as seconds would erase nearly all backups. */
 function parseKeep(keep: unknown): number {
-  if (typeof keep === 'string') return parseAtLeast('keep', 'ms', keep, KEEP_MS_MIN);
-  throw new IllegalArgumentException(
-    `backup.keep needs its unit: write ${DURATION_FORMS}, not ${shown(keep)}`,
-  );
+  if (typeof keep !== 'string') {
+    throw new IllegalArgumentException(
+      `backup.keep needs its unit: write a duration such as 30d (s, h, d, w), not ${shown(keep)}`,
+    );
+  }
+  refuseMinutes('backup.keep', keep);
+  return parseAtLeast('keep', 'ms', keep, KEEP_MS_MIN);
 }
 
 function parseAtLeast(name: string, unit: string, given: number | string, least: number): number {

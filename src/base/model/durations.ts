@@ -1,9 +1,19 @@
 /** Durations in options. */
+import { IllegalArgumentException } from './errors.ts';
 import { UNIT_MS, parseDuration } from './times.ts';
 
 /** Returns a text's milliseconds, or NaN if it is no duration. Any other value is returned as it is. */
 export const toMs = (given: number | string): number =>
   typeof given === 'string' ? (parseDuration(given) ?? NaN) : given;
+
+/** Throws IllegalArgumentException if a retention of backups has an `m`, which other programs read as months. */
+export function refuseMinutes(name: string, text: string): void {
+  const [, count] = /(\d+(?:\.\d+)?) ?m(?!s)/.exec(text) ?? [];
+  if (count === undefined || parseDuration(text) === null) return;
+  throw new IllegalArgumentException(
+    `${name} does not take m, which may mean minutes or months: in place of ${count}m, write ${Number(count) * 30}d for months, or ${Number(count) * 60}s for minutes`,
+  );
+}
 
 const RETENTIONS_IN_SECONDS = ['binlog_ttl_seconds', 'label_keep_max_second'];
 

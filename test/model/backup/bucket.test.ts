@@ -24,7 +24,7 @@ test('requests stay within the rates of 15,000 a busy day and 2,000 an idle one'
 
 test.each(seeds(8))('the reported point survives failed requests, seed %i', async (seed) => {
   const random = new SeededRandom(seed);
-  const site = await Site.start({ to: BUCKET, keep: '20m' }, seed);
+  const site = await Site.start({ to: BUCKET, keep: '1200s' }, seed);
   const tsos: bigint[] = [];
   const write = async (ms?: number) => {
     tsos.push(await site.put('r', `${tsos.length}`));

@@ -44,7 +44,7 @@ test.each(seeds(8))(
   'the reported point survives crashes and faults, seed %i',
   async (seed) => {
     const random = new SeededRandom(seed);
-    const option = { keep: '10m' };
+    const option = { keep: '600s' };
     const site = await Site.start(option, seed);
     const { machine } = site;
     const commits = new Map<string, bigint>();

@@ -61,7 +61,7 @@ test('a prune of the wrong folder or store says so', async () => {
   expect((await run(PRUNE)).trim()).toBe('Nothing to delete');
 });
 
-test('a prune by age prints its cut-off, and warns of minutes', async () => {
+test('a prune by age prints its cut-off, and refuses m', async () => {
   const { run, ids } = await site();
   const weeks = await run('backup prune ~/b --keep 4w');
   const cutOffMs = Date.parse(/since (\S+)/.exec(weeks)![1]!);
@@ -69,10 +69,11 @@ test('a prune by age prints its cut-off, and warns of minutes', async () => {
   expect(weeks).not.toContain('warning');
   // A script gets a record only for a backup.
   expect(await run('backup prune ~/b --keep 4w --json')).toBe('');
-  expect(await run('backup prune ~/b --keep 6m')).toContain(
-    'warning: --keep 6m is less than an hour',
-  );
-  expect(await run('backup prune ~/b --keep 6M', 2)).toContain('m for minutes');
+  for (const age of ['6m', '1w6m'])
+    expect(await run(`backup prune ~/b --keep ${age}`, 2)).toContain(
+      'write 180d for months, or 360s',
+    );
+  expect(await run('backup prune ~/b --keep 6M', 2)).toContain('such as 30d');
   expect(ids()).toHaveLength(2);
 });
 

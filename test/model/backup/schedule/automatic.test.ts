@@ -92,14 +92,14 @@ describe('a working target', () => {
   });
 
   test('is merged and pruned by a program that opens the store for each write', async () => {
-    const site = await Site.start({ keep: '40m' });
+    const site = await Site.start({ keep: '2400s' });
     const [first] = await site.backups();
     const tsos = [];
     for (let i = 0; i < 15; i++) {
       tsos.push(await site.put('r', `${i}`));
       await site.db.close();
       site.machine.clock.advance(5 * MINUTE);
-      await site.open({ keep: '40m' });
+      await site.open({ keep: '2400s' });
     }
     await site.pass(0);
     expect(await site.kinds()).toMatch(/^(?:fi*){3}$/);

@@ -11,7 +11,7 @@ async function passWeeks(site: Site) {
 }
 
 test('a short `keep` holds in a process that has just started', async () => {
-  const site = await Site.start({ keep: '2m', every: '10s' });
+  const site = await Site.start({ keep: '120s', every: '10s' });
   const [first] = await idsIn(site);
   for (let i = 0; i < 8; i++) await site.put('r').then(() => site.pass(MINUTE / 2));
   expect(await idsIn(site)).not.toContain(first);
@@ -20,8 +20,8 @@ test('a short `keep` holds in a process that has just started', async () => {
 test.each([
   { to: TO, isBusy: true },
   { to: BUCKET, isBusy: false },
-])('a `keep` of 40m holds both ways in $to, busy: $isBusy', async ({ to, isBusy }) => {
-  const site = await Site.start({ to, keep: '40m' });
+])('a `keep` of 40 minutes holds both ways in $to, busy: $isBusy', async ({ to, isBusy }) => {
+  const site = await Site.start({ to, keep: '2400s' });
   for (let minute = 2; minute <= 130; minute += 2) {
     if (isBusy) await site.put('r');
     await site.pass(2 * MINUTE);

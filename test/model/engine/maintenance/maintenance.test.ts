@@ -335,7 +335,7 @@ describe('a clock that is briefly 30 days ahead', () => {
   });
 
   test('prunes no backups of a short keep in short runs', async () => {
-    const backup = { to: '/backups', keep: '8m' };
+    const backup = { to: '/backups', keep: '480s' };
     const { machine, db, table, reopen, error } = await setUp({ backup });
     for (let i = 0; i < 6; i++) {
       await table.put('minute', VALUE);

@@ -13,6 +13,7 @@ test.each([
   [{ to: '/b', keep: '7ms' }, 'at least 1000 ms'],
   [{ to: '/b', keep: 100 * 86_400 }, 'backup.keep needs its unit'],
   [{ to: '/b', keep: '3600' }, 'a duration such as'],
+  [{ to: '/b', keep: '6m' }, 'write 180d for months, or 360s'],
   [{ to: '/b', keep: '1M' }, 'a duration such as'],
   [{ to: '/b', logBytesMax: '1k' }, 'at least 1048576 bytes'],
   [{ to: '/data/b' }, 'must be outside it'],
