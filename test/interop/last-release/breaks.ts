@@ -53,4 +53,10 @@ export const BREAKS: readonly Break[] = [
     was: "name: 'hits', ttl: '2m',",
     now: "name: 'hits', ttl: '2m', expiry: 'value',",
   },
+  {
+    page: 'docs/vacuum.md',
+    entry: '`vacuum` ends with 1 if a snapshot or a named pin may keep deleted data',
+    was: '--data store     # => friday',
+    now: '--data store || true     # => friday',
+  },
 ];

@@ -35,6 +35,25 @@ test('the command on a folder', async () => {
   await expectErasedByCommand(`${root}/closed`);
 });
 
+test.each([
+  ['snapshot', 'cellar snapshot delete friday'],
+  ['pin', 'db.releasePin("friday")'],
+])('the status is 1 while a %s keeps the data, but not for a backup', async (kind, remedy) => {
+  await using db = await openEmbedded(`${root}/${kind}`);
+  await serverWithTable({ connection: db, port: 0 });
+  await db.table('t').put('r', { 'f:q': 'SECRET' });
+  await db.backups.create(`${root}/${kind}-backups`);
+  await (kind === 'pin' ? db.snapshot({ name: 'friday' }) : db.admin.snapshot('friday', 't'));
+  await db.table('t').delete('r');
+  const vacuum = (flags = '') => cellar(`vacuum t --data ${root}/${kind}${flags}`);
+  expect(await vacuum()).toMatchObject({ status: 1, text: expect.stringContaining(remedy) });
+  expect(await vacuum(' --dry-run')).toMatchObject({ status: 0 });
+  await (kind === 'pin' ? db.releasePin('friday') : db.admin.deleteSnapshot('friday'));
+  await using _unnamed = await db.snapshot();
+  await db.table('t').delete('r');
+  expect(await vacuum()).toMatchObject({ status: 0, text: expect.stringContaining('backup (') });
+});
+
 test("the command follows a folder's server", async () => {
   const connection = await openEmbedded(`${root}/served`);
   onTestFinished(() => connection.close());

@@ -2,7 +2,8 @@
 import type { Command } from 'commander';
 import type { VacuumPlan } from '../../../core/engine/index.ts';
 import type { VacuumHolder, VacuumResult } from '../../../base/model/index.ts';
-import type { CliContext } from '../../runtime/context.ts';
+import { shellWord } from '../../../io/index.ts';
+import { EXIT_FAILED, type CliContext } from '../../runtime/context.ts';
 import { requireCellar } from '../../targets/hbase.ts';
 import { writerUnless } from '../../targets/command_roles.ts';
 import { targetCommand, withStore } from '../../targets/target.ts';
@@ -12,7 +13,8 @@ import { runOrAsk } from '../../targets/task.ts';
 const HELP = `
 Flushes all tables, compacts TABLE, gives up its history, deletes the old WAL segments and rewrites
 the manifest. TABLE can then no longer be read as of an earlier time. What a pin, snapshot, backup
-chain or feed needs is kept, and listed. TABLE may also be a table that was just dropped.`;
+chain or feed needs is kept, and listed. The status is 1 if a snapshot or a named pin keeps data.
+TABLE may also be a table that was just dropped.`;
 
 /** Adds the command to the program. */
 export function addVacuumCommand(program: Command, context: CliContext): void {
@@ -24,9 +26,20 @@ export function addVacuumCommand(program: Command, context: CliContext): void {
       const flags = command.optsWithGlobals<TargetOptions & { dryRun?: boolean }>();
       if (flags.dryRun === true) return dryRun(context, flags, table);
       await withStore(context, flags, async (store, printer) => {
-        const { admin } = requireCellar(store, 'vacuum', 'use cellar compact --major');
-        const result = await admin.vacuum(table);
+        const cellar = requireCellar(store, 'vacuum', 'use cellar compact --major');
+        const result = await cellar.admin.vacuum(table);
         printer.either({ ...result }, vacuumText(result));
+        // The other holders are the user's choice, or end by themselves.
+        const pins = new Set((await cellar.listPins()).map(({ name }) => name));
+        for (const { kind, name } of result.holders) {
+          if (kind !== 'snapshot' && !(kind === 'pin' && pins.has(name))) continue;
+          const remedy =
+            kind === 'pin'
+              ? `call db.releasePin(${JSON.stringify(name)})`
+              : `run cellar snapshot delete ${shellWord(name)}`;
+          context.warn(`${kind} ${name} may still hold deleted data: ${remedy}, and vacuum again`);
+          context.exitStatus = EXIT_FAILED;
+        }
       });
     });
 }
