@@ -248,6 +248,11 @@ function addReplay(group: Command, context: CliContext): void {
       const printer = context.printer(flags);
       printReplay(report, printer);
       await printer.flush();
+      if (report.inFiles === 0) return;
+      context.warn(
+        `the replay lacks ${report.inFiles} commit(s) of bulk loads, clones, restores or staged transactions, whose cells are not in the WAL: get them with cellar restore or cellar export, or leave them out with --tables, --from or --to`,
+      );
+      context.exitStatus = EXIT_FAILED;
     });
 }
 
@@ -287,13 +292,10 @@ async function replayOut(
 }
 
 function printReplay(report: ReplayReport, printer: Printer): void {
-  const { commits, cells, dropped, skipped, inFiles } = report;
+  const { commits, cells, dropped, skipped } = report;
   const notes = [
     dropped > 0 ? `, ${dropped} cell(s) of dropped families left out` : '',
     skipped > 0 ? `, ${skipped} range(s) of commits skipped the log and are not in it` : '',
-    inFiles > 0
-      ? `, ${inFiles} commit(s) of bulk loads, clones or staged transactions have their cells in files, not in the log`
-      : '',
   ];
   printer.either(
     { ...report },

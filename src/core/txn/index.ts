@@ -32,7 +32,7 @@ export type { LoadStream } from './incoming_load.ts';
 export type { LoadPiece } from './load.ts';
 export { TransactionHandle } from '../../base/model/transaction_handle.ts';
 export type { AdoptedName, AdoptedTransaction, Adoption } from './adoption.ts';
-export { LEDGER_TABLE, Ledger, blockOf, pieceName, recordOf } from './ledger.ts';
+export { LEDGER_TABLE, Ledger, blockOf, pieceName, recordInCell, recordOf } from './ledger.ts';
 export type { LedgerPut, LedgerRecord } from './ledger.ts';
 export { requireWholeLedger } from './ledger_damage.ts';
 export { originOf, placeOf } from './origins.ts';

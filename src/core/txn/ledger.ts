@@ -38,7 +38,7 @@ import type {
   TransactionPhase,
   TransactionTimestamps,
 } from '../../base/model/index.ts';
-import type { MutationBuffer } from '../../storage/region/index.ts';
+import { type MutationBuffer, PackedCell } from '../../storage/region/index.ts';
 import type { FamilyOrigin } from './origins.ts';
 
 export { LEDGER_TABLE };
@@ -478,6 +478,15 @@ function fullRecordOf(result: Result): LedgerRecord | null {
 export function recordOf(value: Uint8Array | null): LedgerRecord | null {
   if (value === null || value.length === 0) return null;
   return JSON.parse(Buffer.from(value).toString('utf8')) as LedgerRecord;
+}
+
+/** Returns the record in a KeyValue of the status table, or null if it is any other cell. */
+export function recordInCell(cell: Uint8Array): LedgerRecord | null {
+  const view = new PackedCell();
+  view.setKeyValue(cell, 0, cell.length);
+  const isRecord =
+    cell[view.rowAt] === 'i'.charCodeAt(0) && cell[view.qualifierAt] === 's'.charCodeAt(0);
+  return isRecord ? recordOf(cell.subarray(view.valueAt, view.valueAt + view.valueLength)) : null;
 }
 
 export const recordBytes = (record: LedgerRecord): Uint8Array =>

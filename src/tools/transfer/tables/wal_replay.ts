@@ -5,6 +5,7 @@
  */
 import path from 'node:path';
 import type { BackupHost } from '../../../core/engine/index.ts';
+import { LEDGER_TABLE, recordInCell } from '../../../core/txn/index.ts';
 import { joinHalves, forEachCell } from '../../../base/cell/index.ts';
 import { IoException } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
@@ -18,7 +19,6 @@ import {
   canonicalTableName,
   familySettings,
   indexStateOf,
-  isHiddenTable,
   tableSettings,
 } from '../../../base/model/index.ts';
 import type { Connection } from '../../../base/model/index.ts';
@@ -67,8 +67,8 @@ export interface LogSource {
   /** In the order of their starts. Those of different chains may overlap. */
   readonly logs: readonly LogSpan[];
   readonly tables: readonly TableRecord[];
-  /** In backups, the TSOs of the commits that added files to their tables. */
-  readonly loadedTsos?: ReadonlySet<bigint>;
+  /** The id of the transaction status table, if there is one. */
+  readonly ledgerId: number | undefined;
   /** Returns the TSO ranges that it lacks, oldest first. The one before its start has `first` 0. */
   holes(): Promise<readonly SkippedRange[]>;
 }
@@ -88,9 +88,7 @@ export interface ReplayReport {
   readonly dropped: number;
   /** The number of ranges of commits that skipped the WAL. */
   readonly skipped: number;
-  /**
-   * Commits, of any table, whose cells bypassed the WAL: bulk loads, clones, staged transactions.
-   */
+  /** Commits whose cells for these tables bypassed the WAL: loads, clones, staged transactions. */
   readonly inFiles: number;
   readonly tables: readonly string[];
 }
@@ -103,10 +101,12 @@ function logOfServer(engine: BackupHost): LogSource {
   const dirs = [layout.archivedWal, layout.wal];
   const bounds = { writer: engine.log };
   const toTso = joinHalves(readPoint.durableHigh, readPoint.durableLow);
+  const tables = [...manifest.all('table')];
   return {
     env,
     logs: [{ dirs, bounds, fromTso: 0n, toTso, tableIds: null }],
-    tables: [...manifest.all('table')],
+    tables,
+    ledgerId: tables.find(({ name }) => name === LEDGER_TABLE)?.id,
     holes: () => releasedOf(env, { dirs, bounds }),
   };
 }
@@ -156,7 +156,7 @@ function logOfSet(env: Env, set: BackupSet): LogSource {
   requireWhole(set);
   const tables = new Map<number, TableRecord>();
   const logs: LogSpan[] = [];
-  const loadedTsos = new Set<bigint>();
+  let ledgerId: number | undefined;
   for (const { id, all, parts } of set.backups) {
     for (const part of parts) {
       for (const { record } of part.catalog.tables) {
@@ -171,8 +171,7 @@ function logOfSet(env: Env, set: BackupSet): LogSource {
         }
         tables.set(record.id, record);
       }
-      for (const { role, record } of part.files.flatMap(({ records }) => records))
-        if (role === 'loaded') loadedTsos.add(record.addedTso);
+      ledgerId = part.ledger?.record.id ?? ledgerId;
       const log = logOfPart(`${dest}/${id}`, part);
       const tableIds = all ? null : new Set(part.catalog.tables.map(({ record }) => record.id));
       if (log !== null) logs.push({ ...log, fromTso: part.fromTso, toTso: part.toTso, tableIds });
@@ -180,7 +179,7 @@ function logOfSet(env: Env, set: BackupSet): LogSource {
   }
   logs.sort((a, b) => Number(a.fromTso - b.fromTso));
   const holes = (): Promise<SkippedRange[]> => Promise.resolve(holesOf(set));
-  return { env, logs, tables: [...tables.values()], loadedTsos, holes };
+  return { env, logs, tables: [...tables.values()], ledgerId, holes };
 }
 
 /**
@@ -322,7 +321,6 @@ class Replay {
   readonly #work: Work;
   readonly #from: bigint;
   readonly #to: bigint;
-  readonly #hidden: ReadonlySet<number>;
   readonly #counts = { cells: 0, dropped: 0 };
   readonly #commits = new TsoCount();
   readonly #skipped = new TsoCount();
@@ -343,9 +341,6 @@ class Replay {
     this.#work = new Work(source.env, options);
     this.#from = options.from ?? 0n;
     this.#to = options.to ?? MAX_TSO;
-    this.#hidden = new Set(
-      source.tables.filter(({ name }) => isHiddenTable(name)).map(({ id }) => id),
-    );
   }
 
   async run(): Promise<ReplayReport> {
@@ -358,7 +353,7 @@ class Replay {
     await this.#walk({ isCounted: true }, (record, mayRepeat) => {
       if (record.hasSkipped) this.#skipped.add(record.skippedFirst, mayRepeat);
       if (record.kind === KIND_COMMIT) this.#commit(record, mayRepeat);
-      else if (isUnlogged(record)) this.#inFiles.add(record.tso, mayRepeat);
+      else if (this.#isUnlogged(record)) this.#inFiles.add(record.tso, mayRepeat);
     });
     await this.#target.write(true);
     return {
@@ -428,13 +423,12 @@ class Replay {
 
   #commit(record: LogRecord, mayRepeat: boolean): void {
     let isOurs = false;
-    // The WAL has only the decision of a staged transaction, not its cells.
-    let isInFiles = record.transaction !== null;
     while (record.nextGroup()) {
-      if (!this.#hidden.has(record.tableId)) isInFiles = false;
+      const isDecision = record.transaction !== null && record.tableId === this.#source.ledgerId;
       const route = this.#routeOf(record);
       const family = route?.families.get(record.familyId);
       while (record.nextCell()) {
+        if (isDecision && this.#isStaged(record)) this.#inFiles.add(record.tso, mayRepeat);
         if (route === undefined || family === null) continue;
         if (family === undefined) {
           this.#counts.dropped++;
@@ -448,15 +442,26 @@ class Replay {
       }
     }
     if (isOurs) this.#commits.add(record.tso, mayRepeat);
-    // In a backup the files decide: it may also lack the cells of other tables' small transactions.
-    if (this.#source.loadedTsos?.has(record.tso) ?? isInFiles)
-      this.#inFiles.add(record.tso, mayRepeat);
   }
-}
 
-function isUnlogged(record: LogRecord): boolean {
-  const control = controlOf(record);
-  return control !== null && addsFiles(control);
+  /** Returns whether the current cell commits a staged transaction of one of the replayed tables. */
+  #isStaged({ cellBuf, cellAt, cellLength }: LogRecord): boolean {
+    const decided = recordInCell(cellBuf.subarray(cellAt, cellAt + cellLength));
+    if (decided?.isStaged !== true) return false;
+    return [...this.#routes.values()].some(
+      ({ record }) => decided.tables?.includes(record.name) ?? true,
+    );
+  }
+
+  /** Returns whether the record gave one of the replayed tables cells in files. */
+  #isUnlogged(record: LogRecord): boolean {
+    const control = controlOf(record);
+    if (control === null || !addsFiles(control)) return false;
+    // A clone or a restore creates its tables.
+    return [...this.#routes.values()].some(({ record: { name, createdTso } }) =>
+      control.kind === 'bulkLoad' ? name === control.table : createdTso === record.tso,
+    );
+  }
 }
 
 class TableTarget implements Target {

@@ -107,11 +107,12 @@ test('wal replay --hfiles of its log; what the log does not hold is told', async
   }));
   await transaction.load(operations, { table: 't' });
   await transaction.commit({ onePhase: true });
-  const note =
-    ', 1 commit(s) of bulk loads, clones or staged transactions have their cells in files, not in the log';
-  expect(await ok(`wal replay store --from ${from} --tables t --hfiles /out`)).toBe(
-    `Replayed 1 commit(s), 1 cell(s), of t${note}\n`,
-  );
+  const replay = `wal replay store --from ${from} --tables t --hfiles /out`;
+  expect(await cli.run(words(replay))).toEqual({
+    status: 1,
+    stdout: 'Replayed 1 commit(s), 1 cell(s), of t\n',
+    stderr: expect.stringMatching(/the replay lacks 1 commit.*cellar restore/),
+  });
   await store.admin.createTable({ name: 'u', families: ['f'] });
   await store.admin.bulkLoad('u', '/out/default/t');
   expect((await store.table('u').get('s'))?.text('f:q')).toBe('2');

@@ -65,7 +65,34 @@ test.each([
       await backUp(true);
     }
     const report = await withLogSource(env, '/b', null, (log) => replayToHFiles(log, env, '/out'));
-    expect(report).toMatchObject({ commits: 24, cells: 44, skipped: 2, inFiles: 2 });
+    // Only a chain of all tables has the clones.
+    const inFiles = chains.includes(null) ? 2 : 0;
+    expect(report).toMatchObject({ commits: 24, cells: 44, skipped: 2, inFiles });
+  }),
+);
+
+test.each(['/b', '/data'])('a replay of %s lacks only the loads of its own tables', (src) =>
+  onLife(1, async (life, env) => {
+    const db = life.connection;
+    await db.backups.create('/b');
+    await life.prepare(['a'], true);
+    for (const { label, state } of await db.transactions.list({})) {
+      if (state === 'PREPARED') await db.transactions.commit({ label });
+    }
+    const empty = db.transaction({ label: 'empty' });
+    await empty.begin();
+    await empty.commit({ onePhase: true });
+    await db.backups.export(['a'], '/files', { format: 'hfile' });
+    await db.admin.bulkLoad('a', '/files/default/a');
+    await db.admin.snapshot('s', 'a');
+    await db.admin.cloneSnapshot('s', 'clone');
+    await db.backups.create('/b', { incremental: true });
+    const found = [];
+    for (const name of ['a', 'b', 'clone']) {
+      const replay = (log) => replayToHFiles(log, env, `/out-${name}`, { tables: [name] });
+      found.push((await withLogSource(env, src, db.engine, replay)).inFiles);
+    }
+    expect(found).toEqual([2, 0, 1]);
   }),
 );
 
