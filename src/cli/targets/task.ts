@@ -9,11 +9,16 @@ import type { RemoteConnection } from '../../protocol/client/index.ts';
 import { ApiException, NoAnswerException } from '../../protocol/client/txn/index.ts';
 import type { ApiClient } from '../../protocol/client/txn/index.ts';
 import { EmbeddedConnection } from '../../core/engine/index.ts';
-import { TASKS, resolvePaths, runPortableTask, runTask } from '../../tools/tasks/index.ts';
+import {
+  TASKS,
+  requireVisible,
+  resolvePaths,
+  runPortableTask,
+  runTask,
+} from '../../tools/tasks/index.ts';
 import type { Task, TaskResults, TaskWork } from '../../tools/tasks/index.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext, StoreAccess } from '../runtime/context.ts';
-import { requireVisible } from './destination.ts';
 import { apiOf, withTarget } from './target.ts';
 import type { Target, TargetOptions } from './target.ts';
 import { ATTEMPTS_MAX } from './turns.ts';
@@ -59,7 +64,7 @@ export function runOrAsk<T extends Task>(
       );
     const isOfHolder = place.isByFolder && target.kind !== 'folder';
     const done = guarded(context, progress, () =>
-      isOfHolder ? requireVisible(context, target, task, runTurn) : runTurn(),
+      isOfHolder ? requireVisible(context.io.env, resolvePaths(task), runTurn) : runTurn(),
     );
     return done as Promise<TaskResults[T['task']] | null>;
   };

@@ -1,6 +1,7 @@
 /** Serializable jobs that the command line and the HTTP API share. */
 export { resolvePaths, runPortableTask, runTask, taskOf } from './tasks.ts';
 export { runForCommand } from './command_task.ts';
+export { exists, requireVisible } from './visible.ts';
 export { TASKS, managerOf, syncBackups } from './task_table.ts';
 export type { Task, TaskResults, TaskWork } from './task_types.ts';
 export { checkLines, engineLines } from './check_task.ts';

@@ -95,25 +95,33 @@ test.each([
 describe.runIf(process.platform === 'linux')('a holder with other mounts', () => {
   /** This path leads each process to its own working directory. */
   const OWN = '/proc/self/cwd';
-  const unseen = 'but not where this command sees that path';
+  const unseen = 'but not where this process sees that path';
 
-  test.each([
-    ['open', 1, 'IoException'],
-    ['openShared', 0, 'warning'],
-  ])('is noticed beside %s', async (how, status, kind) => {
+  test.each(['open', 'openShared'])('is noticed beside %s', async (how) => {
     const cwd = scratchFolder();
     mkdirSync(`${cwd}/private`);
     const program = await startProgram(`${cwd}/private`, `${how}('../db')`);
     await program.ask(`db.admin.createTable({ name: 't', families: ['f'] }).then(() => 0)`);
     await program.ask(`db.admin.snapshot('s', ['t']).then(() => 0)`);
     const cellar = (line: string) => runCommand(cwd, `${line} --data db`);
-    const stderr = expect.stringMatching(`^${kind}: .*${unseen}`);
+    const [status, stderr] = [1, expect.stringMatching(`^IoException: .*${unseen}`)];
     for (const [i, line] of ['backup create', 'snapshot export s', 'fork'].entries()) {
       expect(await cellar(`${line} ${OWN}/out${i}`), line).toMatchObject({ status, stderr });
       expect(await cellar(`${line} seen${i}`), line).toMatchObject({ status: 0, stderr: '' });
     }
     // The command sees an earlier fork there.
     expect(await cellar(`fork ${OWN}/seen2`)).toMatchObject({ status, stderr });
+  });
+
+  test("is noticed by the library's calls", async () => {
+    const cwd = scratchFolder();
+    mkdirSync(`${cwd}/private`);
+    await startProgram(`${cwd}/private`, `openShared('../db')`);
+    await using db = await openShared(`${cwd}/db`);
+    await expect(db.backups.create(`${OWN}/unseen0`)).rejects.toThrow(unseen);
+    await expect(db.backups.export(null, `${OWN}/unseen1`)).rejects.toThrow(unseen);
+    await expect(db.backups.fork(`${OWN}/unseen2`)).rejects.toThrow(unseen);
+    await db.backups.export(null, `${cwd}/seen`, { incremental: 'or-full' });
   });
 });
 
