@@ -42,7 +42,8 @@ export class Backups {
    * Exports tables (null: all) as of one TSO into the folder `out`, and returns the export's
    * manifest. Its `warnings` are logged too. Throws TableNotFoundException for an unknown table,
    * IoException if `out` holds a finished export or other files, and IllegalArgumentException for a
-   * bad option.
+   * bad option. Throws DoNotRetryIOException if `since` may lack a delete. With `incremental`, throws
+   * BackupException after the export if this store began empty in the place of a lost one.
    *
    * @example
    * ```js
@@ -71,7 +72,9 @@ export class Backups {
    * Imports an export of Cellar or HBase, or several of Cellar with the oldest first. Returns the
    * counts for each table. Throws FileNotFoundException if there is no such folder,
    * CorruptionException if the export is damaged, TableNotFoundException if a table is missing and
-   * `create` is not set, and NoSuchColumnFamilyException if a table lacks a family.
+   * `create` is not set, and NoSuchColumnFamilyException if a table lacks a family. Throws
+   * DoNotRetryIOException for an increment whose predecessor a table lacks, and for a new chain that
+   * may not `replace` an earlier one.
    *
    * @example
    * ```js
@@ -96,7 +99,8 @@ export class Backups {
   /**
    * Takes a full or incremental backup into the folder `dest`, and returns its summary. Throws
    * BackupException if an incremental one is impossible. Also throws BackupException for a store in
-   * memory, and IllegalArgumentException for options that exclude each other.
+   * memory, and IllegalArgumentException for options that exclude each other. Throws
+   * BackupException after the backup if this store began empty in the place of a lost one.
    *
    * @example
    * ```js

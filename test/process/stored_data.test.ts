@@ -469,8 +469,9 @@ describe.each(RELEASES.slice(7))('formats since 0.7.0, written by %s', (release)
   test('an incremental export knows which table has lost deletes', async () => {
     await using db = await openAt(unpack(release, 'nightly'));
     const since = unpack(release, 'night-1');
-    const night = await db.backups.export(['kept', 'purged'], path.join(work, '2'), { since });
-    expect(night.warnings).toEqual([expect.stringContaining('table purged may lack deletes')]);
+    const save = (table: string) => db.backups.export([table], path.join(work, '2'), { since });
+    await expect(save('purged')).rejects.toThrow('table purged may lack deletes');
+    const night = await save('kept');
     expect(night.tables[0]).toMatchObject({ deletes: 1 });
   });
 
@@ -480,8 +481,8 @@ describe.each(RELEASES.slice(7))('formats since 0.7.0, written by %s', (release)
     await db.backups.export(['kept'], second, { since: unpack(release, 'night-1') });
     await db.table('kept').put('later', { 'f:q': 'x' });
     await db.backups.export(['kept'], third, { since: second });
-    const [{ warnings }] = await db.backups.import(third, { rename: { kept: 'copy' } });
-    expect(warnings).toEqual([expect.stringContaining('an export between them is missing')]);
+    const imported = db.backups.import(third, { rename: { kept: 'copy' } });
+    await expect(imported).rejects.toThrow('an export between them is missing');
   });
 
   test('a store knows the folder that has held its backups', async () => {

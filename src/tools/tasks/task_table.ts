@@ -80,9 +80,9 @@ export const TASKS: { readonly [K in TaskKind]: TaskEntry<K> } = {
     isPolled: true,
     limitsCalls: true,
     onHBase: BACKUP,
-    run: async ({ engine }, { dest, options, firstAskedMs }, work) => {
+    run: async ({ engine }, { dest, options }, work) => {
       const pinned = overriding(engine, { env: pinFolder(engine.env, dest) });
-      const backup = await createBackup(pinned, dest, { ...options, ...work }, firstAskedMs);
+      const backup = await createBackup(pinned, dest, { ...options, ...work });
       const warnings = [...(backup.warnings ?? []), ...engine.archive.warnings];
       return { ...summaryOf(backup), ...(warnings.length > 0 && { warnings }) };
     },

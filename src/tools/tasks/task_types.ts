@@ -45,11 +45,7 @@ interface Signatures {
     ExportManifest,
   ];
   import: [{ dir: string | readonly string[]; options: ImportOptions }, readonly ImportedTable[]];
-  /** A command that begins again gives the time of its first attempt. */
-  backup: [
-    { dest: string; options: BackupOptions; firstAskedMs?: number },
-    BackupSummary & Pick<LogKeeping, 'warnings'>,
-  ];
+  backup: [{ dest: string; options: BackupOptions }, BackupSummary & Pick<LogKeeping, 'warnings'>];
   restore: [{ dest: string; options: RestoreOptions }, RestoreReport];
   fork: [{ dir: string; options: ForkOptions }, ForkReport];
   /** With `hfiles`, writes HFiles into that folder instead of the store's tables. */

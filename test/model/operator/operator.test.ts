@@ -30,10 +30,10 @@ test.each(seeds(5))('deploys lose no reported commit, seed %i', async (seed) => 
   expect(done['started']).toBeGreaterThan(1);
 });
 
-test.each(seeds(10))('the copies of cron are complete or have warned, seed %i', async (seed) => {
+test.each(seeds(10))('the copies of cron are complete, seed %i', async (seed) => {
   const { done } = await run(seed, OPERATOR_STEPS_DEFAULT, 'cron');
   expect(done['restored']).toBeGreaterThan(0);
-  expect((done['copied'] ?? 0) + (done['warned'] ?? 0)).toBeGreaterThan(0);
+  expect(done['copied']).toBeGreaterThan(0);
 });
 
 test('a seed replays: the same commands with the same outcomes', async () => {

@@ -82,12 +82,7 @@ const EVERYWHERE: readonly Step[] = [
   ['import /monday /wednesday --table @_week --create', '', 2, /an export between them is missing/],
   ['import /monday /tuesday /wednesday --table @_week --create', '@_week: 2 put(s), 1 marker(s)\n'],
   ['scan @_week --format value', 'wednesday\n'],
-  [
-    'export @_daily /seconds --end-time 1800000000',
-    /^@_daily: 0 row/,
-    0,
-    /^warning: .* before table @_daily existed/,
-  ],
+  ['export @_daily /seconds --end-time 1800000000', '', 2, /is in seconds/],
 
   ['incr @ c g:n 5', '5\n'],
   ['append @ c g:s ab', 'ab\n'],
@@ -127,7 +122,7 @@ const EVERYWHERE: readonly Step[] = [
   ['delete @_purged a', /^Deleted /],
   ['flush @_purged', 'Flushed table @_purged\n'],
   ['compact @_purged --major', /^Compacted table @_purged/],
-  ['export @_purged /after --since /before', /^@_purged: /, 0, /^warning: .*may lack deletes/],
+  ['export @_purged /after --since /before', '', 1, /^DoNotRetryIOException: .*may lack deletes/],
 ];
 
 /** These need Cellar's engine. */

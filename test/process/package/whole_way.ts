@@ -9,7 +9,7 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished } from 'vitest';
-import { blocksOf } from '../../support/pages.ts';
+import { blocksOf, textOf } from '../../support/pages.ts';
 import { kill } from '../../support/processes.ts';
 
 const TOTAL = 1_000_000_000;
@@ -85,8 +85,8 @@ class Machine {
     fs.writeFileSync(`${this.root}/audit.mjs`, AUDIT);
   }
 
-  /** Runs a line as cron does. Rejects if it fails, or if its standard error is not `expected`. */
-  run(line: string, expected = /^$/) {
+  /** Runs a line as cron does. Rejects unless it has this standard error and status. */
+  run(line: string, expected = /^$/, status = 0) {
     const bins = [
       `${this.#app}/node_modules/.bin`,
       path.dirname(process.execPath),
@@ -97,7 +97,8 @@ class Machine {
     return new Promise<string>((resolve, reject) => {
       const child = execFile('/bin/sh', ['-c', moved], options, (error, stdout, stderr) => {
         const warnings = this.#wasKilled ? stderr.replaceAll(RECOVERY_NOTE, '') : stderr;
-        if (error === null && expected.test(warnings)) resolve(stdout + warnings);
+        if ((error?.code ?? error?.signal ?? 0) === status && expected.test(warnings))
+          resolve(stdout + warnings);
         else reject(new Error(`${line}: ${stderr}`));
       });
       onTestFinished(() => kill(child));
@@ -181,22 +182,40 @@ export async function goWholeWay(app: string) {
       await machine.audit('copy', acknowledged, `${line}, with the service ${name}`);
     }
   }
+  await keepCopy(machine, lines[0]!);
   await loseFolder(machine, lines.slice(0, 2), data);
 }
 
-/** The service loses its folder. That night's jobs mail, and the manual's steps follow each mail. */
+const nightlyImport = () =>
+  /`(cellar import \S+ --create --replace[^`]*)`/.exec(textOf('docs/export.md'))![1]!;
+
+/** The manual's nightly import follows the running service into the folders of two months. */
+async function keepCopy(machine: Machine, job: string) {
+  const [dest, copy] = nightlyImport().match(/\/\S+/g)!;
+  await machine.start();
+  for (const month of ['-01', '-01', '-02', '-02']) {
+    const { acknowledged } = machine;
+    for (const line of [job, nightlyImport()]) await machine.run(line.replace(dest, dest + month));
+    await machine.audit(copy!, acknowledged, `the copy in month ${month}`);
+  }
+  await machine.end('SIGTERM');
+}
+
+/** The service loses its folder. Each night's jobs fail, and the manual's steps follow each mail. */
 async function loseFolder(machine: Machine, jobs: readonly string[], data: string) {
   const night = async (expected?: RegExp) => {
     const mails = [];
-    for (const job of jobs) mails.push(await machine.run(job, expected));
+    for (const job of jobs) mails.push(await machine.run(job, expected, expected && 1));
     return mails;
   };
   await night();
   const records = await machine.run(`node audit.mjs ${data}`);
   fs.rmSync(machine.root + data, { recursive: true });
   await machine.start();
-  const [exportMail, backupMail] = await night(/^warning: [^\n]*began empty[^\n]*\n$/);
-  await night();
+  const loss = /^BackupException: [^\n]*began empty[^\n]*\n$/;
+  await night(loss);
+  const [exportMail, backupMail] = await night(loss);
+  await machine.run(nightlyImport(), /last copy of a lost store/, 1);
   await machine.end('SIGTERM');
 
   const chain = /\/(\d{4}-\*) --create/.exec(exportMail!)![1]!;
@@ -209,6 +228,7 @@ async function loseFolder(machine: Machine, jobs: readonly string[], data: strin
     expect(await machine.run(`node audit.mjs ${data}`), code).toBe(records);
     await machine.start();
     await (code.includes('import') ? machine.run(jobs[0]!) : night());
+    if (code.includes('import')) await machine.run(nightlyImport());
     await machine.end('SIGTERM');
   }
 }

@@ -212,7 +212,7 @@ test.each([1, 2, 3, 4])(
 );
 
 test.each(['open', 'openShared'])(
-  'a store that began empty warns once, although its program (%s) exits before it responds',
+  'a store that began empty fails each night, although its program (%s) exits before it responds',
   async (how) => {
     const cwd = await stoppedStore();
     const line = 'backup create out --incremental-or-full --data db';
@@ -226,9 +226,8 @@ test.each(['open', 'openShared'])(
       expect(child.exitCode).toBe(0);
       return result;
     };
-    const stderr = expect.stringMatching(/^warning: this store began empty.*\n$/);
-    expect(await night()).toMatchObject({ status: 0, stderr });
-    expect(await night()).toMatchObject(DONE);
+    const stderr = expect.stringMatching(/^BackupException: .*this store began empty.*\n$/);
+    for (let i = 0; i < 2; i++) expect(await night()).toMatchObject({ status: 1, stderr });
   },
 );
 

@@ -24,7 +24,7 @@ async function shop() {
 test('a nightly export says why it is full, and only what is wrong goes to standard error', async () => {
   const run = await shop();
   const night = () => run('export --all out --incremental-or-full');
-  const load = () => run('import out --create --data copy');
+  const load = () => run('import out --create --replace --data copy');
   const why = expect.stringMatching(/to out\/0001-000001-.*begins a chain: out has no export/s);
   expect(await night()).toEqual({ status: 0, stdout: why, stderr: '' });
   expect(await load()).toMatchObject({ status: 0, stderr: '' });
@@ -42,16 +42,18 @@ test('a nightly export says why it is full, and only what is wrong goes to stand
   expect((await run('export --all out --incremental-or-full --since out')).status).toBe(2);
 });
 
-test('the export of an empty store into a series, and its import, cause warnings', async () => {
+test('the export of an empty store into a series fails, and its import warns', async () => {
   const run = await shop();
   await run('export --all out --incremental-or-full');
   await run('create spare f --data typo');
   await run('disable spare --data typo');
   await run('drop spare --data typo');
   expect(await run('export --all out --incremental-or-full --data typo')).toEqual({
-    status: 0,
-    stdout: expect.stringMatching(/to out\/0002-000001-.*begins a chain: this store began empty/s),
-    stderr: expect.stringMatching(/^warning: .*import takes only the newest chain[^\n]*\n$/),
+    status: 1,
+    stdout: '',
+    stderr: expect.stringMatching(
+      /^BackupException: out\/0002-.* was exported, but this store began empty/,
+    ),
   });
   expect(await run('import out --create --data copy')).toEqual({
     status: 0,
@@ -70,11 +72,11 @@ test('import and verify name the other stores of a folder, and only those', asyn
   await run('export --all out --incremental-or-full');
   expect((await run('verify out')).stdout).not.toContain('note');
   await run('create notes f --data anew');
-  const added = await run('export --all out --incremental-or-full --data anew --json');
+  const { stderr } = await run('export --all out --incremental-or-full --data anew');
   const note = /^note: another store, \w{8}, has chain\(s\) 0001, 0002; .* import out\/0002-\*\n/;
   const named = { status: 0, stdout: expect.stringMatching(note), stderr: '' };
   expect(await run('verify out')).toEqual(named);
-  expect(await run(`verify ${JSON.parse(added.stdout).out}`)).toEqual(named);
+  expect(await run(`verify ${/out\/0003\S+/.exec(stderr)![0]}`)).toEqual(named);
   expect(await run('import out --create --data copy')).toEqual(named);
   expect((await run('import out --tables orders --data copy')).stdout).toMatch(note);
   expect((await run(`verify ${JSON.parse(stdout).out}`)).stdout).toContain('has chain(s) 0003;');
@@ -83,6 +85,18 @@ test('import and verify name the other stores of a folder, and only those', asyn
       { chains: ['0001', '0002'], exports: 'out/0002-*' },
     ]);
   }
+});
+
+test('a new chain is refused with status 1, and --replace takes it', async () => {
+  const run = await shop();
+  for (const month of ['may', 'june']) await run(`export --all ${month} --incremental-or-full`);
+  await run('import may --create --data copy');
+  expect((await run('import june --data copy')).status).toBe(1);
+  expect((await run('import june --replace --data copy')).status).toBe(0);
+  await run('export orders plain');
+  expect(
+    (await run('import plain/default/orders --table orders --replace --data copy')).status,
+  ).toBe(2);
 });
 
 test('--timeout takes milliseconds, or a time with a unit', async () => {
@@ -115,11 +129,15 @@ test('--columns takes the name of a field', async () => {
   expect((await run('export --all all --columns item')).stderr).toContain('export them separately');
 });
 
-test('a table in the place of OUT causes a warning', async () => {
+test('a table in the place of OUT is refused', async () => {
   const run = await shop();
-  expect((await run('export orders notes')).stderr).toMatch(/^warning: table notes was not exp/);
+  expect(await run('export orders notes')).toEqual({
+    status: 2,
+    stdout: '',
+    stderr: expect.stringContaining('write ./notes'),
+  });
   expect((await run('export orders orders')).stderr).toBe('');
-  expect((await run('export notes ./copy')).stderr).toBe('');
+  expect((await run('export orders ./notes')).stderr).toBe('');
 });
 
 test.each([

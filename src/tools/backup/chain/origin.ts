@@ -1,5 +1,6 @@
 /** Relates a store to the one that came before it. */
 import { plainOf, richOf } from '../../../base/codec/index.ts';
+import { shellWord } from '../../../io/index.ts';
 import { put, settingsUnder } from '../../../storage/manifest/index.ts';
 import type { Edit, ManifestReader } from '../../../storage/manifest/index.ts';
 import { shortDigest } from '../common/short_digest.ts';
@@ -57,15 +58,23 @@ export const digestOrigin = (
   selection: unknown[],
 ): string => shortDigest(JSON.stringify([storeId, table, selection]));
 
-/** Returns the origins of which the store has imported an export. */
-export const listImportedOrigins = (manifest: ManifestReader): string[] =>
-  [...settingsUnder(manifest, IMPORTED_PREFIX).keys()].flatMap(
-    (key) => /^[0-9a-f]{16}/.exec(key) ?? [],
-  );
+/** Returns the edit which records that a table was restored from a store's backups, under its name. */
+export const putRestoredTable = (storeId: string, table: string): Edit =>
+  put('setting', {
+    name: `${IMPORTED_PREFIX}${digestOrigin(storeId, table, [])}.${table}`,
+    value: 'restored',
+  });
 
-/** Returns whether the store has imported a whole table that one of these backups has too. */
+/** Returns each origin from which the store has imported or restored a table, with that table. */
+export const listInherited = (manifest: ManifestReader): [origin: string, table: string][] =>
+  [...settingsUnder(manifest, IMPORTED_PREFIX).keys()].flatMap((key) => {
+    const [, origin, table] = /^([0-9a-f]{16})\.(.+)/s.exec(key) ?? [];
+    return origin === undefined ? [] : [[origin, table!]];
+  });
+
+/** Returns whether the store has imported or restored a whole table that one of these backups has too. */
 function hasImportedFrom(manifest: ManifestReader, backups: readonly Backup[]): boolean {
-  const origins = listImportedOrigins(manifest);
+  const origins = listInherited(manifest).map(([origin]) => origin);
   return backups.some(({ storeId, tables }) =>
     tables.some((table) => origins.includes(digestOrigin(storeId, table, []))),
   );
@@ -91,8 +100,8 @@ export function findLostStore(
 }
 
 /**
- * Returns a warning if `findLostStore` finds a store among the backups in `dir`, or else none. As for
- * exports, a store that has imported the lost store's data counts as restored.
+ * Returns a text with the ways out if `findLostStore` finds a store among the backups in `dir`, or
+ * else none. As for exports, a store that has imported the lost store's data counts as restored.
  */
 export function describeLostStore(
   { backups, dir }: { readonly backups: readonly Backup[]; readonly dir: string },
@@ -102,7 +111,9 @@ export function describeLostStore(
   const lost = findLostStore(backups, place, manifest);
   if (lost === null || hasImportedFrom(manifest, backups)) return [];
   const id = lost.storeId.slice(0, 8);
+  const fulls = backups.filter(({ storeId, kind }) => storeId === lost.storeId && kind === 'full');
+  const remove = `cellar backup delete ${shellWord(dir)} ${fulls.map((one) => one.id).join(' ')} --cascade`;
   return [
-    `this store began empty in the place of store ${id}, whose backups are in ${dir}: restore them into a new folder with 'cellar restore --store ${id}', or give this store another folder of backups`,
+    `this store began empty in the place of store ${id}, whose backups are in ${dir}. Restore them with: cellar restore ${shellWord(dir)} NEW_FOLDER --store ${id}. Or give this store another folder of backups, or delete those of the lost store with: ${remove}`,
   ];
 }

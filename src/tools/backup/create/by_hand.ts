@@ -5,7 +5,7 @@ import { hasStore } from '../../../storage/manifest/index.ts';
 import { backupIdsIn, readBackups } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
 import { describeLostStore, originOf } from '../chain/origin.ts';
-import { BACKUP_WARNING, namingWriter } from '../common/errors.ts';
+import { BACKUP_WARNING, BackupException, namingWriter } from '../common/errors.ts';
 import { absoluteDest, expectKeys, resolveDest } from '../storage/index.ts';
 import { endsChain, takeBackup } from './create_backup.ts';
 import { readKey } from './destination.ts';
@@ -26,49 +26,41 @@ type TakenBackup = Backup & {
  * cannot be taken), TableNotFoundException, InterruptedIOException, CorruptionException or
  * IoException. The folder and the store's chains are then as they were.
  *
- * A caller that retries gives `firstAskedMs`: it has not seen the warnings of the backups since then.
+ * Also throws BackupException, but after the backup, if the store began empty in a lost one's place.
  */
 export async function createBackup(
   engine: RegionServer,
   dest: string,
   options: BackupOptions = {},
-  firstAskedMs?: number,
 ): Promise<TakenBackup> {
   const { env, logger } = engine;
   const backup = await namingWriter(env, () => takeInTurn(engine, dest, options));
-  const warnings = await describeLoss(engine, dest, backup, firstAskedMs);
+  const warnings: string[] = [];
+  const [loss] = await describeLoss(engine, dest, backup).catch((error: unknown) => {
+    // The backup is whole, so it must not be reported as failed.
+    if (!(error instanceof StoreException)) throw error;
+    warnings.push(`cannot tell whether ${dest} has the backups of a lost store: ${error.message}`);
+    return [];
+  });
   if (!isBucketUrl(dest) && (await hasStore(env.fs, dest).catch(() => false))) {
     warnings.push(
       `${dest} is the data folder of another store, and backups into it fail while that store is open: back up to a folder of its own`,
     );
   }
   for (const warning of warnings) warnOwner(logger, BACKUP_WARNING, warning);
+  if (loss !== undefined) throw new BackupException(`backup ${backup.id} was taken, but ${loss}`);
   return warnings.length === 0 ? backup : { ...backup, warnings };
 }
 
-/**
- * Returns a warning if this is the first backup in `dest` of a store that began empty in the place
- * of another. A plain full backup counts too, because the increments after it are silent.
- */
+/** As `describeLostStore`. It reads only the backups of which the store has no record. */
 async function describeLoss(
   { env, manifest }: RegionServer,
   dest: string,
-  { id, kind, storeDir = '' }: Backup,
-  firstAskedMs: number = Infinity,
+  { storeDir = '' }: Backup,
 ): Promise<string[]> {
-  if ((kind !== 'full' && firstAskedMs === Infinity) || originOf(manifest) !== null) return [];
-  const isReported = (other: string): boolean =>
-    (manifest.get('backup', other)?.createdMs ?? Infinity) < firstAskedMs;
-  try {
-    const earlier = (await backupIdsIn(env, dest)).filter((other) => other !== id);
-    if (earlier.some(isReported)) return [];
-    const { backups } = await readBackups(env, dest, earlier);
-    return describeLostStore({ backups, dir: dest }, storeDir, manifest);
-  } catch (error) {
-    // The backup is whole, so it must not be reported as failed.
-    if (!(error instanceof StoreException)) throw error;
-    return [`cannot tell whether ${dest} has the backups of a lost store: ${error.message}`];
-  }
+  if (originOf(manifest) !== null) return [];
+  const ids = (await backupIdsIn(env, dest)).filter((id) => !manifest.get('backup', id));
+  return describeLostStore(await readBackups(env, dest, ids), storeDir, manifest);
 }
 
 async function takeInTurn(

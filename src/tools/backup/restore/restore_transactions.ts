@@ -196,7 +196,7 @@ export class RestoredTransactions {
     await engine.manifest.saveSetting('restore', null);
     await this.#raiseOracle();
     for (const { record } of this.#coming) await options.namespaces.ensure(record.namespace);
-    const further: Edit[] = [];
+    const further: Edit[] = [...(options.further ?? [])];
     for (const one of this.#coming) further.push(...(await this.#placeStaged(one, ids)));
     let placedTso = 0n;
     await manager.adopt({

@@ -17,6 +17,7 @@ import type { ExportFormat, ExportManifest } from './export_manifest.ts';
 import { readNewestChain, readSeries } from './export_series.ts';
 import { MessageFault, ResultReader } from './result_message.ts';
 import { readSequenceFile } from './sequence_file.ts';
+import { chainPattern } from './series_stores.ts';
 import { readTextCells } from './text_source.ts';
 import { bareLength, firstOfKeys } from '../../backup/common/cell_files.ts';
 
@@ -40,8 +41,14 @@ export interface ImportSource {
   readonly id: string;
   readonly manifest: ExportManifest | null;
   readonly tables: readonly SourceTable[];
-  /** Set for an export that was found in a series. `skipped` is its unfinished last export. */
-  readonly series?: { readonly place: string; readonly skipped: string | null };
+  /** Set for an export that was found in a series. */
+  readonly series?: {
+    readonly place: string;
+    /** A shell pattern for the exports of its chain. */
+    readonly pattern: string;
+    /** The unfinished last export. */
+    readonly skipped: string | null;
+  };
 }
 
 /** As `openSource`, but returns the exports of the newest chain if the folder is a series. */
@@ -49,8 +56,12 @@ export async function openSources(env: Env, dir: string): Promise<ImportSource[]
   await requireFolder(env, dir);
   const found = await readSeries(env, dir);
   if (found === null) return [await openSource(env, dir)];
-  const series = { place: await resolvePlace(env.fs, dir), skipped: found.unfinished?.dir ?? null };
   const chain = await readNewestChain(env, found);
+  const series = {
+    place: await resolvePlace(env.fs, dir),
+    pattern: chainPattern(chain[0]!),
+    skipped: found.unfinished?.dir ?? null,
+  };
   return chain.map((one) => ({ ...sourceOf(one.dir, one.manifest), series }));
 }
 

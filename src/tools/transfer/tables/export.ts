@@ -31,6 +31,7 @@ import type {
 } from '../../../base/model/index.ts';
 import { withExportTimes } from '../../../base/model/export_times.ts';
 import { pinFolder } from '../../../storage/manifest/index.ts';
+import { digestOrigin } from '../../backup/chain/origin.ts';
 import { syncFolders } from '../../backup/common/checked_file.ts';
 import { rangeOfExport, readEarlierExport, selectionIn } from '../formats/export_chain.ts';
 import { EXPORT_FORMATS, tableDir, writeExportManifest } from '../formats/export_manifest.ts';
@@ -48,7 +49,7 @@ import type { ExportMoment, MomentOptions } from './export_moment.ts';
 import { copyRows } from './export_rows.ts';
 import type { PartCounts } from './export_rows.ts';
 import { surveyExport } from './export_survey.ts';
-import type { HeldSurvey } from './export_survey.ts';
+import type { HeldSurvey, SurveyedStore } from './export_survey.ts';
 import { planScans } from './increment.ts';
 import type { RangedScan, TableScan } from './increment.ts';
 import { keepsMarkers } from './markers.ts';
@@ -81,6 +82,7 @@ export interface ExportOptions extends WorkOptions, Omit<MomentOptions, 'startTi
   /**
    * The folder of an earlier export. Exports what has changed since that one ended, as `raw` does.
    * It excludes `startTime` and `versions`, and needs the earlier export's rows and columns.
+   * Throws DoNotRetryIOException if the export may lack a delete.
    */
   readonly since?: string;
   /** The format of the data files. Default `sequencefile`, that of HBase's Export tool. */
@@ -111,6 +113,8 @@ export interface ExportOptions extends WorkOptions, Omit<MomentOptions, 'startTi
 /** The options after `withExportTimes`. */
 type TimedOptions = ExportOptions & MomentOptions;
 
+/** As seconds, these are the years 2001 to 2286. As milliseconds, they are all in 1970. */
+const SECONDS = { min: 10n ** 9n, max: 10n ** 10n };
 const VERSIONS_ALL = 0x7fffffff;
 /**
  * Cells of a row that are held at once. Not applied with a filter, which may need the whole row.
@@ -147,7 +151,12 @@ export async function exportTables(
   const options = withExportTimes(given) as TimedOptions;
   if (options.incremental === undefined) {
     const earlier = await readSince(env, options);
-    return withPlan(store, work, tables, options, earlier, (planned) => planned.write(out));
+    return withPlan(store, work, tables, options, earlier, async ({ lost, write }) => {
+      if (earlier === null || lost === null) return write(out);
+      throw new DoNotRetryIOException(
+        `cannot export the changes since ${options.since}: ${lost.text}; ${lost.remedy}`,
+      );
+    });
   }
   checkNextOptions(out, options);
   const { since: _, ...full } = { ...options, raw: true };
@@ -195,6 +204,7 @@ async function withPlan<T>(
     const { described, disabled, skipped, source } = survey;
     for (const table of described) refuseRaw(table, plan);
     const names = described.map(({ name }) => name);
+    await refuseSeconds(store, names, given);
     const scans = await planScans(store, described, plan.scan, earlier);
     const dropped = (tables === null && earlier !== null ? tablesKnownTo(earlier) : [])
       .filter((name) => !names.includes(name) && !disabled.includes(name))
@@ -206,7 +216,7 @@ async function withPlan<T>(
       );
     const warnings = [...disabled.map(disabledWarning), ...dropped, ...narrowed];
     const storeId = source?.storeId ?? scans.find((scan) => scan.storeId !== undefined)?.storeId;
-    const run = { store, work, plan, moment, skipped, scans, warnings, storeId, disabled };
+    const run = { store, work, plan, moment, skipped, scans, warnings, storeId, source, disabled };
     return await use({
       storeId,
       source,
@@ -214,14 +224,51 @@ async function withPlan<T>(
       isOfAll: tables === null,
       tables: names,
       disabled,
-      lostDeletes: scans.find(({ lost }) => lost !== null)?.lost?.text ?? null,
-      write: (out) =>
-        writeOut(work, out, () => exportAll({ ...run, out }, described, options.parallel ?? 2)),
+      lost: scans.find(({ lost }) => lost !== null)?.lost ?? null,
+      write: (out, lostStoreId) =>
+        writeOut(work, out, () =>
+          exportAll({ ...run, out, lostStoreId }, described, options.parallel ?? 2),
+        ),
     });
   } finally {
     await survey?.release();
     await moment.release();
   }
+}
+
+/**
+ * Throws IllegalArgumentException for a time that is a date only as seconds, unless the cells'
+ * timestamps are such numbers too.
+ */
+async function refuseSeconds(
+  store: PortableConnection,
+  tables: readonly string[],
+  { startTime = 0n, endTime = 0n }: TimedOptions,
+): Promise<void> {
+  const time = [endTime, startTime].find((one) => one >= SECONDS.min && one < SECONDS.max);
+  if (time === undefined) return;
+  const hasCell = async (scan: ScanOptions): Promise<boolean> => {
+    for (const name of tables) {
+      if (
+        (
+          await store
+            .table(name)
+            .scan({ ...scan, limit: 1 })
+            .toArray()
+        ).length > 0
+      )
+        return true;
+    }
+    return false;
+  };
+  if (
+    !(await hasCell({})) ||
+    (await hasCell({ raw: true, timeRange: { min: 0n, max: SECONDS.max } }))
+  )
+    return;
+  throw new IllegalArgumentException(
+    `the time ${time} is in seconds, but the cells' timestamps are milliseconds: write ${time}000, or a date`,
+  );
 }
 
 async function readSince(env: Env, options: ExportOptions): Promise<ExportManifest | null> {
@@ -362,6 +409,8 @@ interface ExportContext {
   readonly scans: readonly TableScan[];
   readonly warnings: readonly string[];
   readonly storeId: string | undefined;
+  readonly source: SurveyedStore | undefined;
+  readonly lostStoreId: string | undefined;
   readonly disabled: readonly string[];
 }
 
@@ -370,7 +419,7 @@ async function exportAll(
   tables: readonly TableDescription[],
   parallel: number,
 ): Promise<ExportManifest> {
-  const { work, out, plan, moment, storeId, disabled } = run;
+  const { work, out, plan, moment, storeId, source, lostStoreId, disabled } = run;
   const { env } = work;
   const id = Buffer.from(env.random.bytes(8)).toString('hex');
   const names = tables.map(({ name }) => name);
@@ -379,21 +428,22 @@ async function exportAll(
     partsOf(table, run.scans[i]!, id, tableDir(table.name, names)),
   );
   await sideBySide(parts, parallel, (part) => exportPart(run, part));
-  const exported = tables.map((table) => tableOf(table, parts));
+  const exported = tables.map((table) => ({
+    ...tableOf(table, parts),
+    ...listOrigins(run, table.name),
+  }));
   const paths = exported.flatMap(({ files }) => files.map(({ path }) => `${out}/${path}`));
   await syncFolders(env, paths.map(parentOf), out);
   const receipt = run.scans.find((scan) => scan.receipt !== undefined)?.receipt;
   const deletes = exported.reduce((sum, table) => sum + table.deletes, 0);
   const warnings = run.scans
-    .flatMap(({ lost, warningIfEmpty }, i) => [
-      lost && `the export of ${lost.text}: ${lost.remedy}`,
-      exported[i]!.cells === 0 ? warningIfEmpty : null,
-    ])
-    .filter((warning) => warning !== null)
+    .flatMap(({ lost }) => (lost === null ? [] : `the export of ${lost.text}: ${lost.remedy}`))
     .concat(run.warnings);
   return writeExportManifest(env, out, {
     id,
     ...(storeId !== undefined && { storeId }),
+    ...(source !== undefined && source.lineId !== storeId && { lineId: source.lineId }),
+    ...(lostStoreId !== undefined && { lostStoreId }),
     ...(receipt !== undefined && { receipt }),
     createdMs: env.clock.nowMs(),
     tso: String(moment.tso),
@@ -411,6 +461,20 @@ async function exportAll(
     ],
     ...(warnings.length > 0 && { warnings }),
   });
+}
+
+/** Returns the origins of the exports whose copy this table may replace, beside its own. */
+function listOrigins(
+  { source, plan }: ExportContext,
+  table: string,
+): Pick<ExportedTable, 'origins'> {
+  if (source === undefined) return {};
+  const ids = [source.storeId, ...source.ancestorIds].filter((id) => id !== source.lineId);
+  const origins = new Set([
+    ...ids.map((id) => digestOrigin(id, table, selectionIn(plan.options))),
+    ...source.inherited.flatMap(([origin, name]) => (name === table ? origin : [])),
+  ]);
+  return origins.size === 0 ? {} : { origins: [...origins] };
 }
 
 function skipNote({ table, from, to, path }: SkippedRows): string {
@@ -499,6 +563,7 @@ function tableOf(table: TableDescription, all: readonly Part[]): ExportedTable {
   const cells = sum((part) => part.cells);
   const puts = sum((part) => part.puts);
   const { name, attributes, configuration, families } = table;
+  const { isIncremental, isNew, earlierCells } = parts[0]!.source;
   return {
     name,
     dir: parts[0]!.dir,
@@ -507,8 +572,9 @@ function tableOf(table: TableDescription, all: readonly Part[]): ExportedTable {
     cells,
     puts,
     deletes: cells - puts,
-    ...(parts[0]!.source.isIncremental && { isIncremental: true }),
-    ...(parts[0]!.source.isNew && { isNew: true }),
+    ...(isIncremental && { isIncremental }),
+    ...(isNew && { isNew }),
+    ...(earlierCells !== undefined && { earlierCells }),
     files: parts.flatMap((part) => part.files),
   };
 }

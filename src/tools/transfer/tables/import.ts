@@ -7,9 +7,10 @@ import {
   withKept,
   withoutFaults,
 } from '../../../core/engine/index.ts';
-import { CorruptionException } from '../../../io/index.ts';
+import { CorruptionException, shellWord } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import {
+  DoNotRetryIOException,
   DuplicateValueException,
   IllegalArgumentException,
   NoSuchColumnFamilyException,
@@ -21,8 +22,8 @@ import {
 import type { Connection, TableSchema } from '../../../base/model/index.ts';
 import { pinFolder } from '../../../storage/manifest/index.ts';
 import { DeferredRows } from './deferred_rows.ts';
-import { describeDropped, readChainImport, type ChainImport } from './import_chain.ts';
-import { advancePosition } from './import_position.ts';
+import { describeDropped, mustEmpty, readChainImport, type ChainImport } from './import_chain.ts';
+import { advancePosition, describeGap, readPosition } from './import_position.ts';
 import { chainsOf, chooseTables, createTable, describeGaps } from './import_targets.ts';
 import { exportedOf, missingTables, specOf } from './import_targets.ts';
 import type { Chosen } from './import_targets.ts';
@@ -37,7 +38,8 @@ import type { Counts, ImportContext, ImportOptions, ImportedTable } from './tabl
 
 /**
  * Imports a folder, the newest chain of a series, or several exports with the oldest first. Throws
- * TableNotFoundException, IllegalArgumentException for a gap or a wrong order, CorruptionException
+ * TableNotFoundException, IllegalArgumentException for a gap or a wrong order,
+ * DoNotRetryIOException for exports that do not continue what a table has, CorruptionException
  * (all before anything is written, unless `skipVerify`), ExportFormatException,
  * InterruptedIOException, and what writing throws. Once it writes, the message says what is kept.
  */
@@ -58,7 +60,11 @@ export async function importTables(
   }
   const chosen = chooseTables(sources, options);
   const missing = await missingTables(store, chosen, options);
-  if (options.skipVerify !== true) for (const source of sources) await checkFiles(work, source);
+  const replaced = findReplaced(store, chosen, missing, options);
+  const gaps = await findGaps(store, chosen, missing);
+  if (options.skipVerify !== true || replaced.length > 0) {
+    for (const source of sources) await checkFiles(work, source);
+  }
   const context: ImportContext = {
     store,
     work,
@@ -68,13 +74,14 @@ export async function importTables(
     built: new Map(),
     chosen,
   };
-  const plan = { chosen, missing, warnings };
+  const plan = { chosen, missing, warnings, gaps };
   const explain = (error: unknown): Promise<unknown> =>
     explainRefusal(context, plan, error).catch(() => error);
   const refuse = async (error: unknown): Promise<never> => {
     throw await explain(error);
   };
   await prepareTargets(context, chosen, missing).catch(refuse);
+  for (const target of replaced) await store.admin.truncateTable(target);
   const runs = await writeTables(context, plan).catch(async (error: unknown) => {
     throw await addKept(context, await explain(error));
   });
@@ -93,7 +100,69 @@ interface ImportPlan {
   readonly missing: ReadonlyMap<string, TableSchema>;
   /** Has every source, in order, with the warnings of its check. */
   readonly warnings: ReadonlyMap<ImportSource, readonly string[]>;
+  /** The warning of each range of times that does not adjoin what its table has. */
+  readonly gaps: ReadonlyMap<Chosen, string>;
 }
+
+/** Returns the tables to empty. Throws as `mustEmpty` does, and IllegalArgumentException. */
+function findReplaced(
+  store: Connection | RemoteConnection,
+  chosen: readonly Chosen[],
+  missing: ImportPlan['missing'],
+  { replace = false }: ImportOptions,
+): string[] {
+  const bare = chosen.find(({ source }) => source.manifest === null);
+  if (replace && (bare !== undefined || !(store instanceof EmbeddedConnection))) {
+    const why =
+      bare === undefined
+        ? 'an import over an hbase+… URL does not know which exports a table has'
+        : `${bare.source.dir} does not say which store it is from`;
+    throw new IllegalArgumentException(
+      `cannot replace a table: ${why}. Truncate the table, and import without --replace`,
+    );
+  }
+  if (!(store instanceof EmbeddedConnection)) return [];
+  const existing = chosen.filter(({ target }) => !missing.has(target));
+  return [...Map.groupBy(existing, ({ target }) => target)].flatMap(([target, own]) =>
+    mustEmpty(store.engine, chainsOf(own), replace) ? [target] : [],
+  );
+}
+
+/**
+ * Throws DoNotRetryIOException for an increment whose table is known to lack an earlier export.
+ * Returns the same finding about a range of times, which the user has chosen, as a warning.
+ */
+async function findGaps(
+  store: Connection | RemoteConnection,
+  chosen: readonly Chosen[],
+  missing: ImportPlan['missing'],
+): Promise<Map<Chosen, string>> {
+  const gaps = new Map<Chosen, string>();
+  for (const one of chainsOf(chosen).map((chain) => chain[0]!)) {
+    const { source, target } = one;
+    const { isIncremental, earlierCells, dir } = exportedOf(one) ?? {};
+    if (isIncremental !== true || earlierCells === 0) continue;
+    const isIncrement = (earlierCells ?? source.manifest!.options['sinceTso']) !== undefined;
+    const noBase = `it has only changes, and table ${target} is empty: import the full export with it`;
+    let gap = missing.has(target) ? noBase : null;
+    if (gap === null && store instanceof EmbeddedConnection) {
+      const isUnknown = isIncrement && readPosition(store.engine, one) === null;
+      gap = isUnknown && !(await hasRows(store, target)) ? noBase : describeGap(store.engine, one);
+    }
+    if (gap === null) continue;
+    if (isIncrement) {
+      throw new DoNotRetryIOException(
+        `cannot import ${source.dir}: ${gap}. To add only its cells, import ${shellWord(`${source.dir}/${dir}`)} with --table`,
+      );
+    }
+    gaps.set(one, `${source.dir}: ${gap}`);
+  }
+  return gaps;
+}
+
+const hasRows = async (store: Connection | RemoteConnection, table: string): Promise<boolean> =>
+  (await store.admin.tableExists(table)) &&
+  (await store.table(table).scan({ limit: 1 }).toArray()).length > 0;
 
 /** Returns null unless the exports are of a series, and the store can remember their import. */
 function chainImportOf(
@@ -109,11 +178,8 @@ function chainImportOf(
 async function addKept({ store, chosen }: ImportContext, error: unknown): Promise<unknown> {
   const kept: string[] = [];
   for (const target of new Set(chosen.map((one) => one.target))) {
-    const hasRows = async (): Promise<boolean> =>
-      (await store.admin.tableExists(target)) &&
-      (await store.table(target).scan({ limit: 1 }).toArray()).length > 0;
     // A user of HBase may be allowed to write a table, but not to read it.
-    if (await hasRows().catch(() => true)) kept.push(target);
+    if (await hasRows(store, target).catch(() => true)) kept.push(target);
   }
   if (kept.length === 0) return lacksSpace(error) ? withKept(error, 'No row was imported') : error;
   return withKept(
@@ -133,8 +199,6 @@ async function explainRefusal(
   const texts = new Set<string>();
   for (const chain of chainsOf(chosen)) {
     const isCreated = missing.has(chain[0]!.target);
-    const mixed = isCreated ? null : chainImportOf(context, chain)?.warning;
-    if (mixed) texts.add(mixed);
     for (const text of await describeChain(context, chain, warnings, isCreated)) texts.add(text);
   }
   if (texts.size === 0) return cause;
@@ -149,8 +213,6 @@ interface ChainRun {
   readonly target: string;
   readonly remembered: ChainImport | null;
   counts: Counts;
-  /** The warning of the first gap. The exports after it lie behind that same gap. */
-  gap: string | null;
 }
 
 async function beginChain(context: ImportContext, chain: readonly Chosen[]): Promise<ChainRun> {
@@ -160,13 +222,7 @@ async function beginChain(context: ImportContext, chain: readonly Chosen[]): Pro
     (sum, one) => sum + exportedOf(one)!.cells,
     0,
   );
-  return {
-    chain,
-    target: chain[0]!.target,
-    remembered,
-    counts: { ...NOTHING, resumed },
-    gap: null,
-  };
+  return { chain, target: chain[0]!.target, remembered, counts: { ...NOTHING, resumed } };
 }
 
 /** Writes the chosen tables, and returns the run of each. */
@@ -189,10 +245,7 @@ async function writeTables(
   if (store instanceof EmbeddedConnection) {
     await endImport(store, chosen, options);
     for (const { remembered } of runs) await remembered?.finish();
-    for (const one of chosen) {
-      const gap = await advancePosition(store.engine, one);
-      runOf.get(one)!.gap ??= gap;
-    }
+    for (const one of chosen) await advancePosition(store.engine, one);
   }
   return runs;
 }
@@ -200,7 +253,7 @@ async function writeTables(
 /** Builds the indexes of the written tables, and returns the result of each. */
 async function finishTables(
   context: ImportContext,
-  { missing, warnings }: ImportPlan,
+  { missing, warnings, gaps }: ImportPlan,
   runs: readonly ChainRun[],
 ): Promise<ImportedTable[]> {
   const { store, work } = context;
@@ -209,9 +262,9 @@ async function finishTables(
     isStrict: true,
   });
   const results: ImportedTable[] = [];
-  for (const { chain, target, remembered, counts, gap } of runs) {
+  for (const { chain, target, counts } of runs) {
     const all = [
-      ...[gap, remembered?.warning].filter((text) => typeof text === 'string'),
+      ...chain.flatMap((one) => gaps.get(one) ?? []),
       ...(await describeChain(context, chain, warnings, missing.has(target))),
     ];
     const late = indexes.get(target);
@@ -235,7 +288,7 @@ async function describeChain(
     unfinished && `${unfinished} is left out, because that export is running or was killed`,
     ...chain.flatMap((one, i) => [
       ...checked.get(one.source)!,
-      ...describeGaps(one, last, i === 0, isCreated),
+      ...describeGaps(one, last, i === 0),
     ]),
     isCreated ? null : await describeSchemaDrift(store, chain.at(-1)!, options),
   ].filter((text) => typeof text === 'string');

@@ -1,33 +1,51 @@
 /**
  * Remembers which chain of a series has filled a table, so that the next import of the series
- * writes only the new exports, and warns if they are of another chain or lack the table.
+ * writes only the new exports, and warns if they lack the table. Decides whether a new chain may
+ * replace what an earlier one has written.
  *
  *     setting                            value
  *     imported.chain.<origin>.<table>    <table id>:<first export>:<last export>:<choice>:<mixed>:
  *                                        <digest of the series' path>:<exported table>
  *
  * The origin is a digest of the exported table's name, rows and columns. It has no store's id,
- * because a restore changes that. `mixed` is 1 once the table has cells of two chains.
+ * because a restore changes that. `mixed` is 1 if release 0.9.0 or an earlier one has written two
+ * chains into the table.
  */
+import { DoNotRetryIOException } from '../../../base/model/index.ts';
 import type { RegionServer } from '../../../core/engine/index.ts';
+import { shellWord } from '../../../io/index.ts';
 import { settingsUnder } from '../../../storage/manifest/index.ts';
 import { selectionIn } from '../formats/export_chain.ts';
 import { tablesKnownTo } from '../formats/export_manifest.ts';
 import { shortDigest } from '../../backup/common/short_digest.ts';
 import type { ImportSource } from '../formats/import_source.ts';
-import { isPositionOutside } from './import_position.ts';
-import type { Chosen } from './import_targets.ts';
+import {
+  beginPosition,
+  isPositionIn,
+  lineageOf,
+  listOrigins,
+  readPosition,
+} from './import_position.ts';
+import { exportedOf, type Chosen } from './import_targets.ts';
 
 const PREFIX = 'imported.chain.';
 
 export interface ChainImport {
   /** The exports that the table has. Written again, they could bring deleted rows back. */
   readonly imported: readonly Chosen[];
-  readonly warning: string | null;
   /** Records that the import starts to write. */
   begin(): Promise<void>;
   /** Records that the table has the whole chain. Its cells must be durable. */
   finish(): Promise<void>;
+}
+
+const settingOf = ({ source, table, target }: Chosen): string =>
+  `${PREFIX}${shortDigest(JSON.stringify([table.name, selectionIn(source.manifest!.options)]))}.${target}`;
+
+/** Returns the fields after the table's id; none after a truncation or a drop, which change that id. */
+function readRecord({ manifest, catalog }: RegionServer, first: Chosen): string[] {
+  const [id, ...fields] = manifest.get('setting', settingOf(first))?.value.split(':') ?? [];
+  return id === `${catalog.get(first.target).id}` ? fields : [];
 }
 
 /** Returns the state of an import of one table's exports. `choice` stands for its filter and renames. */
@@ -36,32 +54,62 @@ export function readChainImport(
   chain: readonly Chosen[],
   choice: string,
 ): ChainImport {
-  const { source, table, target } = chain[0]!;
-  const origin = shortDigest(JSON.stringify([table.name, selectionIn(source.manifest!.options)]));
-  const name = `${PREFIX}${origin}.${target}`;
-  const tableId = `${engine.catalog.get(target).id}`;
-  const [savedId, first, last = '', savedChoice, mixed] =
-    engine.manifest.get('setting', name)?.value.split(':') ?? [];
-  // A truncation or a drop has removed the imported cells, and changed the id.
-  const isKnown = savedId === tableId;
-  const isMixed = isKnown ? mixed === '1' || first !== source.id : isPositionOutside(engine, chain);
-  const isSame = isKnown && savedChoice === choice;
-  const imported = chain.slice(
-    0,
-    isSame ? chain.findIndex((one) => one.source.id === last) + 1 : 0,
-  );
+  const first = chain[0]!;
+  const { source, table, target } = first;
+  const tableId = engine.catalog.get(target).id;
+  const [, last, savedChoice] = readRecord(engine, first);
+  const count = savedChoice === choice ? chain.findIndex((one) => one.source.id === last) + 1 : 0;
+  const imported = chain.slice(0, count);
   const save = async (end: Chosen | undefined): Promise<void> => {
-    const state = [tableId, source.id, end?.source.id ?? '', choice, Number(isMixed)];
+    const state = [tableId, source.id, end?.source.id ?? '', choice, 0];
     const from = [shortDigest(source.series!.place), table.name];
-    await engine.manifest.saveSetting(name, [...state, ...from].join(':'));
+    await engine.manifest.saveSetting(settingOf(first), [...state, ...from].join(':'));
   };
-  const warning = `${source.dir}: table ${target} was filled by another chain, and may keep rows that were deleted since: drop or truncate it, and import again`;
   return {
     imported,
-    warning: isMixed ? warning : null,
-    begin: () => save(imported.at(-1)),
+    begin: () => beginPosition(engine, first).then(() => save(imported.at(-1))),
     finish: () => save(chain.at(-1)),
   };
+}
+
+/**
+ * Returns whether a table must be emptied before it gets these chains, because an earlier chain has
+ * filled it. Throws DoNotRetryIOException if it must, and `replace` is not set or it has cells of
+ * exports from which these do not descend.
+ */
+export function mustEmpty(
+  engine: RegionServer,
+  chains: readonly (readonly Chosen[])[],
+  replace: boolean,
+): boolean {
+  const { target } = chains[0]![0]!;
+  const origins = listOrigins(engine, target);
+  // An increment cannot fill the table again.
+  const whole = chains.filter(([first]) => exportedOf(first!)?.isIncremental !== true);
+  const lineage = whole.flatMap(([first]) => lineageOf(first!));
+  const isNew = (chain: readonly Chosen[]): boolean => {
+    const first = chain[0]!;
+    if (first.source.series === undefined && !replace) return false;
+    const [firstId, , , mixed] = readRecord(engine, first);
+    if (mixed === '1') return true;
+    if (firstId === first.source.id || isPositionIn(engine, chain)) return false;
+    if (firstId !== undefined || readPosition(engine, first) !== null) return true;
+    return origins.some(
+      (one) => lineageOf(first).includes(one) || (replace && !lineage.includes(one)),
+    );
+  };
+  const [first] = whole.find(isNew) ?? [];
+  if (first === undefined) return false;
+  const isOwn = origins.length > 0 && origins.every((one) => lineage.includes(one));
+  if (isOwn && replace) return true;
+  const { dir, series } = first.source;
+  const add =
+    series === undefined ? 'leave out --replace' : `import ${series.pattern} without --replace`;
+  throw new DoNotRetryIOException(
+    isOwn
+      ? `cannot import ${dir}: it begins a new chain, and table ${target} was filled by an earlier one, whose deleted rows would stay. Give --replace to empty the table first`
+      : `cannot import ${dir}: table ${target} was filled by the exports of another store or job, and may be the last copy of a lost store. To give those rows up, run 'cellar truncate ${shellWord(target)}' on the copy and import again. To add the cells to them, ${add}`,
+  );
 }
 
 /** Returns a warning for each table that a series has filled and no longer has, by the table's name. */

@@ -1,79 +1,112 @@
 /**
- * Remembers up to when a table has every export of an origin, so that a later import can report a
- * gap. An origin is a digest of the exported store's id, table, rows and columns.
+ * Remembers up to when a table has every export of an origin, so that a later import can find a
+ * gap, or the cells of another store. An origin is a digest of the exported store's id, table, rows
+ * and columns.
  *
  *     setting                     value
  *     imported.<origin>.<table>   <table id>:<end in milliseconds>:<end TSO, or nothing>
+ *
+ * The end is 0 until the first export is whole. A restore writes another value (origin.ts).
  */
 import type { RegionServer } from '../../../core/engine/index.ts';
 import { IMPORTED_PREFIX, digestOrigin } from '../../backup/chain/origin.ts';
+import { settingsUnder } from '../../../storage/manifest/index.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
 import { hasGap, rangeOfExport, selectionIn, timeText } from '../formats/export_chain.ts';
 import type { ExportEnd, ExportRange } from '../formats/export_chain.ts';
 import type { ExportManifest } from '../formats/export_manifest.ts';
 import { exportedOf, type Chosen } from './import_targets.ts';
 
-/**
- * Records the import of one table's export. Returns null, or a warning if it begins after the table's
- * position, which then stays, so that each import warns until the gap is filled.
- */
-export async function advancePosition(
-  engine: RegionServer,
-  imported: Chosen,
-): Promise<string | null> {
-  const range = rangeOf(imported);
-  if (range === null) return null;
-  const position = readPosition(engine, imported);
-  if (
-    position !== null &&
-    exportedOf(imported)?.isIncremental === true &&
-    hasGap(position, range)
-  ) {
-    return `${imported.source.dir}: table ${imported.target} has the exports up to ${timeText(position.endMs)}, and this one begins at ${timeText(range.startMs)}; an export between them is missing: import it with the later ones`;
-  }
-  if (position === null || !reaches(position, range)) {
-    const { id } = engine.catalog.get(imported.target);
-    const value = `${id}:${range.endMs}:${range.endTso ?? ''}`;
-    await engine.manifest.saveSetting(settingOf(imported), value);
-  }
-  return null;
+/** Returns what the table lacks if this export begins after the table's position, or null. */
+export function describeGap(engine: RegionServer, one: Chosen): string | null {
+  const [range, position] = [rangeOf(one), readPosition(engine, one)];
+  if (range === null || position === null || exportedOf(one)?.isIncremental !== true) return null;
+  if (exportedOf(one)?.earlierCells === 0 || !hasGap(position, range)) return null;
+  const had =
+    position.endMs === 0n ? 'no whole export' : `the exports up to ${timeText(position.endMs)}`;
+  return `table ${one.target} has ${had}, and this one begins at ${timeText(range.startMs)}; an export between them is missing: import it with the later ones`;
 }
 
-/** Returns whether the table has an export of the chain's origin that is not of this chain. */
-export function isPositionOutside(engine: RegionServer, chain: readonly Chosen[]): boolean {
+/** Records the origin of the table's cells before the first is written, unless it has a position. */
+export async function beginPosition(engine: RegionServer, first: Chosen): Promise<void> {
+  if (readPosition(engine, first) === null) await save(engine, first, { endMs: 0n, endTso: null });
+}
+
+/** Records the import of one table's export. After a gap, the position stays. */
+export async function advancePosition(engine: RegionServer, imported: Chosen): Promise<void> {
+  const [range, position] = [rangeOf(imported), readPosition(engine, imported)];
+  if (range === null || describeGap(engine, imported) !== null) return;
+  if (position === null || !reaches(position, range)) await save(engine, imported, range);
+}
+
+async function save(
+  { catalog, manifest }: RegionServer,
+  one: Chosen,
+  end: ExportEnd,
+): Promise<void> {
+  const value = `${catalog.get(one.target).id}:${end.endMs}:${end.endTso ?? ''}`;
+  await manifest.saveSetting(IMPORTED_PREFIX + keyOf(one), value);
+}
+
+/** Returns whether the table's position is the end of one of the chain's exports. */
+export function isPositionIn(engine: RegionServer, chain: readonly Chosen[]): boolean {
   const position = readPosition(engine, chain[0]!);
   return (
     position !== null &&
-    !chain.map(rangeOf).some((end) => end && reaches(end, position) && reaches(position, end))
+    chain.map(rangeOf).some((end) => end && reaches(end, position) && reaches(position, end))
   );
 }
 
-function readPosition({ manifest, catalog }: RegionServer, imported: Chosen): ExportEnd | null {
-  const { id } = catalog.get(imported.target);
-  const positionAt = (setting: string): ExportEnd | null => {
-    const saved = /^(\d+):(\d+):(\d*)$/.exec(manifest.get('setting', setting)?.value ?? '');
-    // A truncation or a drop has removed the imported cells, and changed the id.
-    if (saved === null || Number(saved[1]) !== id) return null;
-    return { endMs: BigInt(saved[2]!), endTso: saved[3] ? BigInt(saved[3]) : null };
-  };
+/** Returns up to when the table has the exports of this one's origin, or null if that is unknown. */
+export function readPosition(engine: RegionServer, one: Chosen): ExportEnd | null {
   // The exports of the whole table hold every part of it.
-  const [own, whole] = [positionAt(settingOf(imported)), positionAt(settingOf(imported, []))];
+  const [own, whole] = [
+    positionAt(engine, one.target, keyOf(one)),
+    positionAt(engine, one.target, keyOf(one, [])),
+  ];
   return own === null || (whole !== null && reaches(whole, own)) ? whole : own;
+}
+
+/** Returns the origins whose exports have filled the table. */
+export const listOrigins = (engine: RegionServer, target: string): string[] =>
+  [...settingsUnder(engine.manifest, IMPORTED_PREFIX).keys()].flatMap((key) => {
+    const origin = key.split('.', 1)[0]!;
+    return key === `${origin}.${target}` && positionAt(engine, target, key) !== null
+      ? [origin]
+      : [];
+  });
+
+function positionAt(
+  { manifest, catalog }: RegionServer,
+  target: string,
+  key: string,
+): ExportEnd | null {
+  const saved = /^(\d+):(\d+):(\d*)$/.exec(
+    manifest.get('setting', IMPORTED_PREFIX + key)?.value ?? '',
+  );
+  // A truncation or a drop has removed the imported cells, and changed the id.
+  if (saved === null || Number(saved[1]) !== catalog.get(target).id) return null;
+  return { endMs: BigInt(saved[2]!), endTso: saved[3] ? BigInt(saved[3]) : null };
 }
 
 const reaches = (a: ExportEnd, b: ExportEnd): boolean =>
   a.endMs === b.endMs ? (a.endTso ?? 0n) >= (b.endTso ?? 0n) : a.endMs > b.endMs;
 
-function settingOf(
-  { source: { manifest }, table, target }: Chosen,
+/** Returns the origin of an exported table, or of another selection of its cells. */
+export const originIn = (
+  manifest: ExportManifest | null,
+  table: string | null,
   selection: unknown[] = selectionIn(manifest?.options ?? {}),
-): string {
-  return `${IMPORTED_PREFIX}${digestOrigin(manifest?.storeId, table.name, selection)}.${target}`;
-}
+): string => digestOrigin(manifest?.lineId ?? manifest?.storeId, table, selection);
 
-/** Returns the origin of each table of an export. */
-export const originsIn = ({ storeId, tables, options }: ExportManifest): string[] =>
-  tables.map(({ name }) => digestOrigin(storeId, name, selectionIn(options)));
+const keyOf = ({ source, table, target }: Chosen, selection?: unknown[]): string =>
+  `${originIn(source.manifest, table.name, selection)}.${target}`;
+
+/** Returns the origin of an exported table, and those from which it descends. */
+export const lineageOf = (one: Chosen): string[] => [
+  originIn(one.source.manifest, one.table.name),
+  ...(exportedOf(one)?.origins ?? []),
+];
 
 /** Returns null if the folder has no manifest with a valid range. It can be imported all the same. */
 function rangeOf({ source: { manifest } }: Chosen): ExportRange | null {

@@ -112,15 +112,9 @@ export const exportedOf = ({
 
 /**
  * Returns the warnings that the export has recorded, and those about what else a copy lacks.
- * `isFirst`: no earlier export of the table is imported. `isCreated`: the import makes the table.
- * `last` is the last source of the import.
+ * `isFirst`: no earlier export of the table is imported. `last` is the last source of the import.
  */
-export function describeGaps(
-  one: Chosen,
-  last: ImportSource,
-  isFirst: boolean,
-  isCreated: boolean,
-): string[] {
+export function describeGaps(one: Chosen, last: ImportSource, isFirst: boolean): string[] {
   const { dir, manifest } = one.source;
   const exported = exportedOf(one);
   if (manifest === null || exported === undefined) return [];
@@ -132,9 +126,6 @@ export function describeGaps(
     (text) =>
       !outdated.includes(text) && !others.some(({ name }) => text.includes(`table ${name} `)),
   );
-  if (isFirst && isCreated && exported.isIncremental === true) {
-    recorded.push(`it has only changes of table ${exported.name}: import the full export with it`);
-  }
   // An export reports only the drop of a table that its earlier export has.
   const isListed = last.manifest !== null && tablesKnownTo(last.manifest).includes(exported.name);
   if (exported.isNew === true && !isListed) {

@@ -5,7 +5,7 @@ import { CorruptionException, FolderLockedException, IoException } from '../../.
 import type { Env, FolderLock } from '../../../io/index.ts';
 import { refuseManagedPlace } from '../../../storage/manifest/index.ts';
 import { ensureDurableFolder, lengthFault } from '../../backup/common/checked_file.ts';
-import { ExportFormatException } from '../../backup/common/errors.ts';
+import { BackupException, ExportFormatException } from '../../backup/common/errors.ts';
 import { lockWithin } from '../../backup/common/folder_lock.ts';
 import type { Work } from '../../work/index.ts';
 import { selectionIn } from '../formats/export_chain.ts';
@@ -17,7 +17,8 @@ import type { ChainExport, Series } from '../formats/export_series.ts';
 import { chainPattern, readChainEnds } from '../formats/series_stores.ts';
 import { measureOut, removeUnfinished } from './export_folder.ts';
 import type { SurveyedStore } from './export_survey.ts';
-import { originsIn } from './import_position.ts';
+import type { LostDeletes } from './increment.ts';
+import { originIn } from './import_position.ts';
 
 /** A job waits for another one until that has written nothing for so long. */
 const STALL_MS = 10 * 60_000;
@@ -34,9 +35,9 @@ export interface PlannedExport {
   readonly isOfAll: boolean;
   readonly tables: readonly string[];
   readonly disabled: readonly string[];
-  /** Names a table whose increment may lack deletes, and the cause; or null. */
-  readonly lostDeletes: string | null;
-  write(out: string): Promise<ExportManifest>;
+  /** Set if the increment of a table may lack deletes. */
+  readonly lost: LostDeletes | null;
+  readonly write: (out: string, lostStoreId?: string) => Promise<ExportManifest>;
 }
 
 /** Plans an export that continues `earlier`, or a full one, and holds its TSO while `use` runs. */
@@ -68,6 +69,7 @@ export function checkNextOptions(dir: string, given: object): void {
 /**
  * Returns the manifest of the new export, with its `dir` and `whyFull`. Throws IoException if `dir`
  * holds something else, FolderLockedException if another job is stalled, and what an export throws.
+ * Throws BackupException, but after the export, if the store began empty in a lost one's place.
  */
 export async function exportNext(work: Work, dir: string, plan: Planner): Promise<ExportManifest> {
   const { env } = work;
@@ -92,6 +94,7 @@ async function addExport(
   plan: Planner,
 ): Promise<ExportManifest> {
   const { env } = work;
+  const ends = await readChainEnds(env, series);
   const write = async (
     planned: PlannedExport,
     chain: number,
@@ -101,7 +104,8 @@ async function addExport(
     try {
       // The folder of the series decides who may read its exports.
       await ensureDurableFolder(env, out);
-      return { ...(await planned.write(out)), dir: out };
+      const lostStoreId = findLost(ends, planned)[0]?.manifest.storeId;
+      return { ...(await planned.write(out, lostStoreId)), dir: out };
     } catch (error) {
       // Otherwise the next job removes it.
       await removeUnfinished(work, out).catch(() => undefined);
@@ -113,13 +117,16 @@ async function addExport(
     if ('why' in chain) return chain;
     const last = chain.at(-1)!;
     if ((full.storeId ?? last.manifest.storeId) !== (last.manifest.storeId ?? full.storeId)) {
+      if (full.storeId !== undefined && last.manifest.lostStoreId === full.storeId) {
+        return { why: 'this store was lost, and is back' };
+      }
       // A restored store has a new id too. But then the old one does not come back.
-      const ends = await readChainEnds(env, series);
       if (ends.some(({ manifest }) => manifest.storeId === full.storeId)) {
         return { why: `two stores export to ${dir}`, remedy: OWN_FOLDER };
       }
       const why = `${last.dir} is of another store, or this one was restored`;
-      return findNoTables(last, full) ?? { why };
+      const isStranger = hasTables(last.manifest) && !isHeir(ends, full);
+      return findNoTables(last, full) ?? { why, ...(isStranger && { remedy: RIGHT_STORE }) };
     }
     return (
       findBreak(chain, full) ??
@@ -129,10 +136,10 @@ async function addExport(
       )
     );
   };
-  return plan(null, async (full) => {
+  const writeNext = async (full: PlannedExport): Promise<ExportManifest> => {
     const outcome = await tryIncrement(full);
     if (!('why' in outcome)) return outcome;
-    const { why, remedy } = findLoss(await readChainEnds(env, series), full) ?? outcome;
+    const { why, remedy } = outcome;
     const manifest = await write(full, (series.entries.at(-1)?.chain ?? 0) + 1, 1);
     // This warning is not recorded, because the new chain lacks nothing.
     const warnings = [
@@ -140,26 +147,46 @@ async function addExport(
       `a new chain was begun, because ${why}: ${remedy}`,
     ];
     return { ...manifest, whyFull: why, ...(remedy !== undefined && { warnings }) };
+  };
+  return plan(null, async (full) => {
+    const manifest = await writeNext(full);
+    const lost = findLost(ends, full);
+    if (lost.length === 0) return manifest;
+    throw new BackupException(
+      `${manifest.dir} was exported, but this store began empty in the place of store ${manifest.lostStoreId!.slice(0, 8)}. Get the earlier data back with: cellar import ${chainPattern(lost.at(-1)!)} --create --data NEW_FOLDER. Or give this store another folder of exports, or delete those of the lost store: ${lost.map(chainPattern).join(' ')}`,
+    );
   });
 }
 
-/**
- * Returns the warning for the first chain of a store that began empty, if the series has the tables
- * of another store; or null. A store that has imported one of these chains counts as restored.
- */
-function findLoss(ends: readonly ChainExport[], { source }: PlannedExport): Break | null {
-  if (source === undefined || source.isRestored) return null;
-  const isInherited = ({ manifest }: ChainExport): boolean =>
-    manifest.storeId === source.storeId ||
-    originsIn(manifest).some((origin) => source.importedOrigins.includes(origin));
-  const lost = ends.findLast(
-    ({ manifest }) => manifest.storeId !== undefined && hasTables(manifest),
+/** Returns whether the store was restored or forked, or has got tables from one of these chains. */
+function isHeir(ends: readonly ChainExport[], { source }: PlannedExport): boolean {
+  if (source === undefined || source.isRestored) return true;
+  const origins = ends.flatMap(({ manifest }) =>
+    manifest.storeId === source.storeId
+      ? []
+      : manifest.tables.flatMap(({ name }) => [
+          originIn(manifest, name),
+          originIn(manifest, name, []),
+        ]),
   );
-  if (lost === undefined || ends.some(isInherited)) return null;
-  return {
-    why: `this store began empty, and the earlier exports are of store ${lost.manifest.storeId!.slice(0, 8)}`,
-    remedy: `import takes only the newest chain, so get the earlier data back with 'cellar import ${chainPattern(lost)} --create --data NEW_FOLDER', or give this store another folder of exports`,
-  };
+  return origins.some((origin) => source.importedOrigins.includes(origin));
+}
+
+/**
+ * Returns the chains of the store in whose place this one began empty, or none. That store had
+ * tables, and did not itself stand in for a lost one.
+ */
+function findLost(ends: readonly ChainExport[], planned: PlannedExport): ChainExport[] {
+  if (isHeir(ends, planned)) return [];
+  const { storeId, createdMs } = planned.source!;
+  const lost = ends.findLast(
+    ({ manifest }) =>
+      (manifest.storeId ?? storeId) !== storeId &&
+      manifest.createdMs <= createdMs &&
+      manifest.lostStoreId === undefined &&
+      hasTables(manifest),
+  );
+  return ends.filter(({ manifest }) => lost && manifest.storeId === lost.manifest.storeId);
 }
 
 const hasTables = (manifest: ExportManifest): boolean => tablesKnownTo(manifest).length > 0;
@@ -187,7 +214,7 @@ function findBreak(chain: readonly ChainExport[], next: PlannedExport): Break | 
     chain.some((one) => one.manifest.tables.some((table) => table.name === name));
   const back = manifest.disabled?.find((name) => next.tables.includes(name) && isInChain(name));
   if (back !== undefined) return { why: `${dir} lacks table ${back}, which was disabled then` };
-  return next.lostDeletes === null ? null : { why: `an increment of ${next.lostDeletes}` };
+  return next.lost && { why: `an increment of ${next.lost.text}` };
 }
 
 /** Returns the newest chain, or why no import could take it. Checksums are left to `verify`. */

@@ -23,6 +23,7 @@ import {
   TableNotEnabledException,
   familySettings,
   readIndexes,
+  tableSettings,
 } from '../../../base/model/index.ts';
 import type {
   Connection,
@@ -59,6 +60,11 @@ export interface ImportOptions extends WorkOptions, TargetOptions {
   readonly durability?: Durability;
   /** Cells written at once; default 2000. */
   readonly batch?: number;
+  /**
+   * Empties a table that an earlier chain of exports has filled, once the new chain is verified.
+   * The new chain must be of the same store, or of one restored from it. Default false.
+   */
+  readonly replace?: boolean;
   /** Skips the check of all checksums that precedes the first write. Default false. */
   readonly skipVerify?: boolean;
 }
@@ -206,6 +212,9 @@ export class TableImport {
     }
     if (!enabled) {
       throw new TableNotEnabledException(`cannot import into ${this.#target}: it is disabled`);
+    }
+    if (tableSettings(described).readOnly) {
+      throw new DoNotRetryIOException(`cannot import into ${this.#target}: it is read only`);
     }
     const has = (family: string): boolean => families.some(({ name }) => name === family);
     const exported = this.#exported;

@@ -100,13 +100,18 @@ const loseStore: Event = async (cron) => {
   await night(cron);
 };
 
+const newMonth: Event = async (cron) => {
+  cron.exports.beginMonth();
+  await night(cron);
+};
+
 const judge: Event = async ({ shop, exports, backups }) => {
   await backups.judge();
   await shop.drive(exports.updateCopy());
 };
 
 const DAYS = [work, work, work, maintain, maintain, restart, compactOnRequest, pause];
-const NIGHTS = [night, night, overlap, overlap, diskAway, diskAway, powerCut, loseStore];
+const NIGHTS = [night, night, overlap, overlap, diskAway, diskAway, powerCut, loseStore, newMonth];
 
 /** Throws OperatorFailure, or the error of a bug. */
 export async function runCron(seed: number, steps: number, journal: Journal) {

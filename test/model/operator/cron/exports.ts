@@ -1,7 +1,7 @@
 /**
  * The nightly export of the manual, which keeps a copy of the table. The copy equals the source as
- * of the last export, unless the import has warned of a new chain. A new chain needs a reason, and
- * no export warns.
+ * of the last export, also in a new month's folder. Only `replace` takes a new chain. A new chain
+ * needs a reason, and no job warns.
  */
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { ExportManifest } from '../../../../src/tools/transfer/index.ts';
@@ -10,7 +10,6 @@ import { check } from '../world.ts';
 import type { Shop } from './shop.ts';
 
 const COPY = '/copy';
-const SERIES = '/exports';
 
 export class ExportJob {
   /** Set by an operator's step after which the store may lack deletes. */
@@ -18,16 +17,26 @@ export class ExportJob {
   readonly #shop: Shop;
   #last: ExportManifest | null = null;
   #lastMs = 0;
+  #month = 1;
   #copy: 'none' | 'of this chain' | 'of an older chain' = 'none';
 
   constructor(shop: Shop) {
     this.#shop = shop;
   }
 
+  get #series() {
+    return `/exports-${this.#month}`;
+  }
+
+  beginMonth() {
+    this.#month++;
+    this.mayBeFull = true;
+  }
+
   /** Starts the job of the manual's crontab. */
   start() {
     const options = { incremental: 'or-full', skipDisabled: true } as const;
-    return this.#shop.db.backups.export(null, SERIES, options);
+    return this.#shop.db.backups.export(null, this.#series, options);
   }
 
   async run() {
@@ -49,20 +58,17 @@ export class ExportJob {
     const { site } = shop;
     const env = site.envOf();
     const copy = await openEmbedded(COPY, { ...OPTIONS, env });
-    const { warnings = [] } = (await copy.backups.import(SERIES, { create: true }))[0]!;
-    await copy.close();
-    if (this.#copy !== 'of an older chain') {
-      check(warnings.length === 0, `an import warns without a reason: ${warnings[0]}`);
-      await shop.expectEqual(env, COPY, BigInt(this.#last!.tso), 'the copy');
-      this.#copy = 'of this chain';
-      return site.journal.count('copied');
+    const load = (replace: boolean) => copy.backups.import(this.#series, { create: true, replace });
+    if (this.#copy === 'of an older chain') {
+      const refusal = await load(false).then(() => '', String);
+      check(refusal.includes('Give --replace'), `a new chain is not refused: ${refusal}`);
+      site.journal.count('replaced');
     }
-    check(warnings.length > 0, 'an import of a new chain into an old copy does not warn');
-    site.journal.count('warned');
-    // The remedy is a new copy.
-    this.#copy = 'none';
-    await env.fs.remove(COPY);
-    await env.fs.syncFolder('/');
-    return this.updateCopy();
+    const { warnings = [] } = (await load(true))[0]!;
+    await copy.close();
+    check(warnings.length === 0, `an import warns: ${warnings[0]}`);
+    await shop.expectEqual(env, COPY, BigInt(this.#last!.tso), 'the copy');
+    this.#copy = 'of this chain';
+    site.journal.count('copied');
   }
 }

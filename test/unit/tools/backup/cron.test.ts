@@ -1,11 +1,10 @@
 /** Backups by hand that run unattended: the fallback to a full one, and a disk that is absent. */
 import { describe, expect, test } from 'vitest';
-import type { Connection } from '../../../../src/base/model/index.ts';
 import { SILENT } from '../../../../src/core/engine/index.ts';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import { remove } from '../../../../src/storage/manifest/index.ts';
-import { deleteBackups, restoreBackup } from '../../../../src/tools/backup/index.ts';
+import { deleteBackups, listBackups, restoreBackup } from '../../../../src/tools/backup/index.ts';
 import { exportTables, importTables } from '../../../../src/tools/transfer/index.ts';
 import { copyTree, treeOf } from '../../../support/copy_tree.ts';
 import { INCREMENTAL } from '../../../support/races.ts';
@@ -57,45 +56,52 @@ describe('incremental or full', () => {
 });
 
 describe('a store that began empty in the place of a lost one', () => {
-  test.each([OR_FULL, {}])('warns at its first backup, with %j', (first) =>
-    onStore(1, async (_, env) => {
-      const night = async (dir: string, options: object = OR_FULL) => {
-        const warnings: string[] = [];
-        const logger = { ...SILENT, warn: (_: object, text: string) => void warnings.push(text) };
-        await using db = await openEmbedded(dir, { ...SMALL, env, logger });
-        await db.admin.createTable({ name: 't', families: ['f'] }, { ifNotExists: true });
-        return { ...(await db.backups.create(TO, options)), warnings };
-      };
-      const { storeId, warnings } = await night('/shop');
-      expect(warnings).toEqual([]);
+  /** Takes a backup of the store in `dir`, and checks that it logs no warning. */
+  async function night(env: SimEnv, options: object = OR_FULL, dir = '/shop', fill = create) {
+    const warnings: string[] = [];
+    const logger = { ...SILENT, warn: (_: object, text: string) => void warnings.push(text) };
+    await using db = await openEmbedded(dir, { ...SMALL, env, logger });
+    await fill(db);
+    const backup = await db.backups.create(TO, options);
+    expect(warnings).toEqual([]);
+    return backup;
+  }
+  const create = (db): Promise<unknown> =>
+    db.admin.createTable({ name: 't', families: ['f'] }, { ifNotExists: true });
+
+  test.each<[string, (env: SimEnv, lost: { id: string; storeId: string }) => Promise<unknown>]>([
+    [
+      'it is restored',
+      (env, { storeId }) =>
+        env.fs.remove('/shop').then(() => restoreBackup(env, TO, '/shop', { store: storeId })),
+    ],
+    [
+      'it is restored in place',
+      (env, { storeId }) =>
+        night(env, {}, '/shop', (db) =>
+          db.backups.restore(TO, { store: storeId, overwrite: true }),
+        ),
+    ],
+    [
+      "it has imported that store's export",
+      (env) => night(env, {}, '/shop', (db) => importTables(db, env, '/out')),
+    ],
+    ["that store's backups are deleted", (env, { id }) => deleteBackups(env, TO, [id], true)],
+  ])('takes each backup and then fails, until %s', (_, mend) =>
+    onStore(1, async (_db, env) => {
+      const lost = await night(env, OR_FULL, '/shop', (db) =>
+        create(db).then(() => exportTables(db, env, null, '/out')),
+      );
       await env.fs.remove('/shop');
-      expect((await night('/shop', first)).warnings).toEqual([
-        expect.stringMatching(`began empty.*restore --store ${storeId.slice(0, 8)}`),
-      ]);
-      for (const next of [OR_FULL, {}]) expect((await night('/shop', next)).warnings).toEqual([]);
-      expect((await night('/neighbour')).warnings).toEqual([]);
-      await env.fs.remove('/shop');
-      await restoreBackup(env, TO, '/shop', { store: storeId });
-      expect((await night('/shop')).warnings).toEqual([]);
+      const ways = `began empty.*restore ${TO} NEW_FOLDER --store ${lost.storeId.slice(0, 8)}.*delete ${TO} ${lost.id} --cascade`;
+      for (const options of [OR_FULL, OR_FULL, {}])
+        await expect(night(env, options)).rejects.toThrow(new RegExp(ways));
+      expect((await listBackups(env, TO)).backups).toHaveLength(4);
+      await night(env, OR_FULL, '/neighbour');
+      await mend(env, lost);
+      await night(env);
     }),
   );
-
-  test("is silent if it has imported that store's export", () =>
-    onStore(1, async (_, env) => {
-      const night = async (fill: (db: Connection) => Promise<unknown>) => {
-        const warnings: string[] = [];
-        const logger = { ...SILENT, warn: (_: object, text: string) => void warnings.push(text) };
-        await env.fs.remove('/shop');
-        await using db = await openEmbedded('/shop', { ...SMALL, env, logger });
-        await fill(db);
-        await db.backups.create(TO, OR_FULL);
-        return warnings;
-      };
-      const create = (db: Connection) => db.admin.createTable({ name: 't', families: ['f'] });
-      await night((db) => create(db).then(() => exportTables(db, env, null, '/out')));
-      expect(await night(create)).toHaveLength(1);
-      expect(await night((db) => importTables(db, env, '/out', { create: true }))).toEqual([]);
-    }));
 });
 
 describe('an absent disk', () => {

@@ -126,14 +126,14 @@ describe('since', () => {
       expect(warnings).toEqual([expect.stringMatching(/table t was dropped/)]);
     }));
 
-  test('warns if the earlier export is of another store', () =>
+  test('refuses an earlier export of another store', () =>
     onTable(async ({ store, env, save }) => {
       await store.backups.fork('/fork');
       await store.table('t').put('c', { 'f:q': 'c' });
       await save('/0');
       await using fork = await open('/fork', { env });
-      const { warnings } = await exportTables(fork, env, ['t'], '/1', { since: '/0' });
-      expect(warnings).toEqual([expect.stringMatching(/another store.*take a full export/)]);
+      const next = exportTables(fork, env, ['t'], '/1', { since: '/0' });
+      await expect(next).rejects.toThrow(/another store.*take a full export/);
     }));
 
   test('succeeds on a full disk, and leaves the store writable', () =>
@@ -194,8 +194,7 @@ describe('delete markers', () => {
       await scene.store.table('t').delete('b');
       await keepBusy(scene);
       expect(await markersOf(scene.store)).toBe(0);
-      const { warnings } = await scene.save('/1', { since: '/0' });
-      expect(warnings).toEqual([expect.stringMatching(LACKS)]);
+      await expect(scene.save('/1', { since: '/0' })).rejects.toThrow(LACKS);
     }));
 
   test('are purged by a minor compaction on request, so that they hide no later put', () =>
@@ -213,7 +212,7 @@ describe('delete markers', () => {
       await store.admin.compact('t');
       await table.put('a', { 'f:q': 'late' }, { ts: 5n });
       expect(await table.get('a', { columns: ['f'] })).not.toBeNull();
-      expect((await save('/1', { since: '/0' })).warnings?.[0]).toMatch(LACKS);
+      await expect(save('/1', { since: '/0' })).rejects.toThrow(LACKS);
     }));
 
   const losses: Record<string, (store: StoreConnection) => Promise<unknown>> = {
@@ -229,17 +228,20 @@ describe('delete markers', () => {
     'a truncation': (store) => store.admin.truncateTable('t'),
     'a dropped family': (store) => store.admin.dropFamily('t', 'g'),
   };
-  test.each(Object.keys(losses))('lost to %s are reported by export and import', (name) =>
+  test.each(Object.keys(losses))('lost to %s refuse an increment, but no range of times', (name) =>
     onTable(async (scene) => {
       const { tso } = await scene.save('/0');
       await losses[name]!(scene.store);
       await scene.reopen();
       const byTime = await scene.save('/time', { raw: true, startTime: BigInt(tso) >> 18n });
       expect(byTime.warnings).toEqual([expect.stringMatching(LACKS)]);
-      expect((await scene.save('/1', { since: '/0' })).warnings).toEqual(byTime.warnings);
-      expect((await scene.save('/2', { since: '/1' })).warnings).toBeUndefined();
-      const [done] = await scene.load(['/0', '/1', '/2']);
-      expect(done!.warnings).toEqual([`/1: ${byTime.warnings![0]}`]);
+      await expect(scene.save('/1', { since: '/0' })).rejects.toThrow(LACKS);
+      expect(await scene.env.fs.stat('/1')).toBeNull();
+      const [done] = await scene.load(['/0', '/time']);
+      expect(done!.warnings).toEqual([`/time: ${byTime.warnings![0]}`]);
+      await scene.save('/full');
+      await scene.load(['/full'], { ...COPY, replace: true });
+      await expectEqual(scene.store);
     }),
   );
 
@@ -259,7 +261,7 @@ describe('delete markers', () => {
       const { manifest, catalog } = scene.store.engine;
       await manifest.saveSetting(`markers.purged/${catalog.get('t').id}`, null);
       await scene.reopen();
-      expect((await scene.save('/1', { since: '/0' })).warnings?.[0]).toMatch(LACKS);
+      await expect(scene.save('/1', { since: '/0' })).rejects.toThrow(LACKS);
     }));
 });
 
@@ -319,11 +321,32 @@ describe('an import of several exports', () => {
       expect(done!.warnings).toEqual([expect.stringMatching(/table t is missing from \/3/)]);
     }));
 
-  test('warns if a new table gets only changes', () =>
-    onTable(async ({ save, load }) => {
-      await save('/0');
+  test('refuses an increment for a new or an empty table, but not its folder or a range', () =>
+    onTable(async ({ store, env, save, load }) => {
+      await save('/0', { endTime: env.clock.nowMs() + 1 });
+      await store.table('t').put('c', { 'f:q': 'c' });
       await save('/1', { since: '/0' });
-      expect((await load(['/1']))[0]!.warnings?.[0]).toMatch('import the full export with it');
+      const lacks = /import the full export with it.* import \/1\/default\/t with --table/;
+      await expect(load(['/1'])).rejects.toThrow(lacks);
+      expect(await store.admin.tableExists('copy')).toBe(false);
+      await store.admin.createTable({ name: 'copy', families: ['f', 'g'] });
+      await expect(load(['/1'])).rejects.toThrow(lacks);
+      expect(await load(['/1/default/t'])).toMatchObject([{ puts: 1 }]);
+      await save('/range', { raw: true, startTime: 1n });
+      expect(await load(['/range'], { create: true, rename: { t: 'all' } })).toMatchObject([
+        { puts: 5 },
+      ]);
+    }));
+
+  test('takes an increment for a table that a restore has filled, or that had no cells', () =>
+    onTable(async ({ store, env }) => {
+      await store.admin.createTable({ name: 'empty', families: ['f'] });
+      await exportTables(store, env, null, '/0');
+      await store.backups.fork('/fork');
+      for (const name of ['t', 'empty']) await store.table(name).put('c', { 'f:q': 'c' });
+      await exportTables(store, env, null, '/1', { since: '/0' });
+      await using fork = await open('/fork', { env });
+      expect(await importTables(fork, env, '/1')).toMatchObject([{ puts: 1 }, { puts: 1 }]);
     }));
 
   test.each(['sequencefile', 'hfile'] as const)('resumes after a first export as %s', (format) =>
@@ -351,12 +374,14 @@ describe('an import of several exports', () => {
   );
 });
 
-test('a range that ends before its table existed gets a warning, unless it has cells', () =>
+test('a time in seconds is refused, unless the cells have such timestamps', () =>
   onTable(async ({ store, env, save }) => {
     const endTime = BigInt(Math.floor(env.clock.nowMs() / 1000));
-    expect((await save('/0', { endTime })).warnings?.[0]).toMatch('before table t existed');
+    for (const range of [{ endTime }, { startTime: endTime }])
+      await expect(save('/0', range)).rejects.toThrow(`write ${endTime}000`);
+    expect((await save('/0', { endTime: new Date('2001-01-01') })).tables[0]!.rows).toBe(0);
     await store.table('t').put('old', { 'f:q': '' }, { ts: 5n });
-    expect((await save('/1', { endTime })).warnings).toBeUndefined();
+    expect((await save('/1', { endTime })).tables[0]!.rows).toBe(1);
   }));
 
 test('an incremental export after a replace reads no file that was exported before', () =>
@@ -383,6 +408,7 @@ test('an incremental export after a replace reads no file that was exported befo
   }));
 
 describe('imports one after another', () => {
+  const GAP = /table copy .* an export between them is missing/;
   const warningsOf = async ({ load }: Scene, ...dirs: string[]) =>
     (await load(dirs)).flatMap(({ warnings }) => warnings ?? []);
 
@@ -404,39 +430,38 @@ describe('imports one after another', () => {
       await expectEqual(scene.store);
     }));
 
-  test('warn of a skipped export, across a restart, until it is imported', () =>
+  test('refuse to skip an export, across a restart, until it is imported', () =>
     onTable(async (scene) => {
       await saveNights(scene);
       await scene.load(['/1']);
       await scene.reopen();
-      for (const dir of ['/3', '/4']) {
-        expect(await warningsOf(scene, dir)).toEqual([
-          expect.stringMatching(`^${dir}: table copy .* an export between them is missing`),
-        ]);
-      }
+      for (const dirs of [['/3'], ['/4'], ['/3', '/4']])
+        await expect(scene.load(dirs)).rejects.toThrow(GAP);
+      expect(await scene.store.table('copy').count()).toBe(2);
       expect(await warningsOf(scene, '/2', '/3', '/4')).toEqual([]);
       await expectEqual(scene.store);
     }));
 
-  test('warn once of one gap before several exports', () =>
+  test('take a range of times after a gap, which then stays', () =>
     onTable(async (scene) => {
       await saveNights(scene);
       await scene.load(['/1']);
-      expect(await warningsOf(scene, '/3', '/4')).toEqual([expect.stringMatching('^/3: ')]);
+      await scene.save('/range', { startTime: scene.env.clock.nowMs() });
+      expect(await warningsOf(scene, '/range')).toEqual([expect.stringMatching(GAP)]);
+      await expect(scene.load(['/3'])).rejects.toThrow(GAP);
     }));
 
   test('go by the whole exports for an increment of a part', () =>
     onTable(async (scene) => {
       await saveNights(scene);
-      const gapsOf = async (dir: string) =>
-        (await warningsOf(scene, dir)).filter((text) => text.includes('is missing'));
       await scene.save('/part3', { since: '/2', prefix: 'b' });
       await scene.store.table('t').put('b', { 'f:q': '' });
       await scene.save('/part4', { since: '/part3', prefix: 'b' });
       await scene.load(['/1']);
-      expect(await gapsOf('/part3')).toHaveLength(1);
+      await expect(scene.load(['/part3'])).rejects.toThrow(GAP);
       await scene.load(['/2']);
-      expect([await gapsOf('/part3'), await gapsOf('/part4')]).toEqual([[], []]);
+      for (const dir of ['/part3', '/part4']) await scene.load([dir]);
+      expect(await scene.store.table('copy').exists('b')).toBe(true);
     }));
 
   test('do not go by an increment of a part that adjoins the whole export', () =>
@@ -447,7 +472,7 @@ describe('imports one after another', () => {
       await scene.save('/3', { since: '/2' });
       await scene.save('/part', { since: '/1', prefix: 'a' });
       await scene.load(['/1', '/part']);
-      expect(await warningsOf(scene, '/3')).toEqual([expect.stringContaining('is missing')]);
+      await expect(scene.load(['/3'])).rejects.toThrow(GAP);
     }));
 
   test.each([
@@ -463,11 +488,11 @@ describe('imports one after another', () => {
       await source.admin.createTable({ name, families: ['f'] }, { ifNotExists: true });
       await exportTables(source, env, [name], '/later', part);
       for (const one of ['/1', '/later']) expect(await warningsOf(scene, one)).toEqual([]);
-      expect(await warningsOf(scene, '/3')).toEqual([expect.stringContaining('is missing')]);
+      await expect(scene.load(['/3'])).rejects.toThrow(GAP);
     }),
   );
 
-  /** Crashes at each step of the import of /2. The import of /3 must then warn, or give an equal copy. */
+  /** Crashes at each step of the import of /2. The import of /3 must then fail, or give an equal copy. */
   async function crashInSecond(
     prepare: (scene: Scene) => Promise<void>,
     { options = {}, attributes = {}, warningsOfSecond = undefined } = {},
@@ -484,10 +509,13 @@ describe('imports one after another', () => {
     for (const env of machines) {
       const life = async () => {
         await using store = await openOn(env);
-        const [{ warnings }] = await importTables(store, env, '/3', COPY);
-        outcomes.add(warnings === undefined);
-        const again = await importTables(store, env, warnings ? ['/2', '/3', '/4'] : '/4', COPY);
-        expect(again[0].warnings).toEqual(warnings && warningsOfSecond);
+        const isRefused = await importTables(store, env, '/3', COPY).then(
+          () => false,
+          (error) => (expect(error.message).toMatch(GAP), true),
+        );
+        outcomes.add(isRefused);
+        const again = await importTables(store, env, isRefused ? ['/2', '/3', '/4'] : '/4', COPY);
+        expect(again[0].warnings).toEqual(isRefused ? warningsOfSecond : undefined);
         await expectEqual(store);
       };
       await env.drive(life());
@@ -515,7 +543,7 @@ describe('imports one after another', () => {
     }
   }
 
-  describe('give an equal copy or a warning after a crash at any step of an import', () => {
+  describe('give an equal copy or a refusal after a crash at any step of an import', () => {
     test.each(['FSYNC_WAL', 'ASYNC_WAL', 'SKIP_WAL'])('with %s', (durability) =>
       crashInSecond(saveNights, { options: { durability } }),
     );
@@ -541,7 +569,7 @@ describe('imports one after another', () => {
       await scene.store.admin.disableTable('copy');
       await scene.store.admin.dropTable('copy');
       await scene.load(['/1']);
-      expect(await warningsOf(scene, '/3')).toHaveLength(1);
+      await expect(scene.load(['/3'])).rejects.toThrow(GAP);
     }));
 });
 

@@ -7,10 +7,13 @@ import { simEnv } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import { exportTables, importTables, verifyExport } from '../../../../src/tools/transfer/index.ts';
 import { openReadOnly } from '../../../../src/tools/transfer/index.ts';
-import type { ExportOptions } from '../../../../src/tools/transfer/index.ts';
+import type { ExportOptions, ImportOptions } from '../../../../src/tools/transfer/index.ts';
+import { restoreBackup } from '../../../../src/tools/backup/index.ts';
+import { crashesOf } from '../../../support/store.ts';
 import { SMALL, contentOf } from '../../../support/transactions.ts';
 
 const NIGHTLY = { incremental: 'or-full', skipDisabled: true } as const;
+const REPLACE = { replace: true };
 const USERS = { name: 'users', fields: { email: codecs.text } };
 
 class Scene {
@@ -29,8 +32,8 @@ class Scene {
   }
 
   /** Returns the warnings of the import. */
-  async load(copy: StoreConnection, dirs: string | string[] = '/out') {
-    const tables = await importTables(copy, this.env, dirs, { create: true });
+  async load(copy: StoreConnection, dirs: string | string[] = '/out', options: ImportOptions = {}) {
+    const tables = await importTables(copy, this.env, dirs, { create: true, ...options });
     return [...new Set(tables.flatMap(({ warnings = [] }) => warnings))];
   }
 
@@ -112,8 +115,8 @@ describe('a store knows its own exports', () => {
       const { dir, whyFull } = await scene.night();
       expect(whyFull).toBeUndefined();
       scene.db = await scene.open();
-      const { warnings } = await exportTables(scene.db, env, ['t'], '/since', { since: dir! });
-      expect(warnings).toEqual([expect.stringMatching(/did not take the earlier export/)]);
+      const since = exportTables(scene.db, env, ['t'], '/since', { since: dir! });
+      await expect(since).rejects.toThrow(/did not take the earlier export/);
       expect((await scene.night()).whyFull).toMatch(/did not take the earlier export/);
       await scene.expectWholeImport();
     }));
@@ -190,7 +193,8 @@ describe('the next export', () => {
     [
       /another store, or this one was restored/,
       async (scene) => {
-        await scene.db.backups.fork('/store1');
+        await scene.db.backups.create('/backups');
+        await restoreBackup(scene.env, '/backups', '/store1');
         scene.db = await scene.open();
       },
     ],
@@ -204,11 +208,14 @@ describe('the next export', () => {
       const { whyFull, warnings } = await scene.night();
       expect([whyFull, warnings]).toEqual([expect.stringMatching(why), undefined]);
       await scene.expectWholeImport();
-      for (let i = 0; i < 2; i++) {
-        expect((await scene.load(copy))[0]).toMatch(/table t was filled by another chain/);
+      await expect(scene.load(copy)).rejects.toThrow(/new chain.*table t.*Give --replace/);
+      expect(await copy.table('t').count()).toBe(2);
+      const notes = await scene.load(copy, '/out', REPLACE);
+      if (!(await scene.db.admin.tableExists('u'))) {
+        expect(notes.pop()).toMatch(/u is no longer exported/);
+        await drop(copy, 'u');
       }
-      for (const table of ['t', 'u']) await drop(copy, table);
-      expect(await scene.load(copy)).toEqual([]);
+      expect(notes).toEqual([]);
       await scene.expectEqual(copy);
       await copy.close();
     }),
@@ -216,13 +223,15 @@ describe('the next export', () => {
 
   test('warns if jobs of other tables, rows or stores share the folder', () =>
     onStore(async (scene) => {
+      const other = await scene.open();
       const shared = [expect.stringMatching(/give each job a folder of its own/)];
       await scene.night({}, ['t']);
       expect((await scene.night({}, ['u'])).warnings).toEqual(shared);
       expect((await scene.night({ prefix: 'a' }, ['u'])).warnings).toEqual(shared);
-      const other = await scene.open();
       await other.admin.createTable({ name: 'v', families: ['f'] });
-      await scene.night({}, null, other);
+      expect((await scene.night({}, null, other)).warnings).toEqual([
+        expect.stringMatching(/the right store/),
+      ]);
       expect((await scene.night()).warnings).toEqual(shared);
       await scene.expectWholeImport();
     }));
@@ -246,41 +255,71 @@ describe('the next export', () => {
     }));
 });
 
-describe('a store that began empty', () => {
-  const lostChain = (chain: string) => [
-    expect.stringMatching(`began empty.*'cellar import /out/${chain}-\\* --create`),
-  ];
+async function beginAnew(scene: Scene, table = 't') {
+  scene.db = await scene.open();
+  await scene.db.admin.createTable({ name: table, families: ['f'] });
+}
 
-  async function beginAnew(scene: Scene, table = 't') {
-    scene.db = await scene.open();
-    await scene.db.admin.createTable({ name: table, families: ['f'] });
+describe('a store that began empty', () => {
+  let lostId = '';
+  const expectLoss = (scene: Scene) =>
+    expect(scene.night()).rejects.toMatchObject({
+      code: 'BackupException',
+      message: expect.stringMatching(/began empty.*cellar import \/out\/0001-\* --create/),
+    });
+  const expectSilence = async (scene: Scene) =>
+    expect((await scene.night()).warnings).toBeUndefined();
+
+  async function removeChain({ env }: Scene, chain: string) {
+    for (const name of await env.fs.list('/out'))
+      if (name.startsWith(chain)) await env.fs.remove(`/out/${name}`);
   }
 
-  test("warns at its first export into another store's folder", () =>
+  test.each<[string, (scene: Scene, lost: StoreConnection) => Promise<unknown>]>([
+    ["the lost store's exports are deleted", (scene) => removeChain(scene, '0001')],
+    ['the lost store is back', async (scene, lost) => (scene.db = lost)],
+    [
+      'it is restored in place',
+      ({ db }) => db.backups.restore('/backups', { overwrite: true, store: lostId }),
+    ],
+  ])('exports and then fails each night, until %s', (_, mend) =>
     onStore(async (scene) => {
+      const lost = scene.db;
       await scene.night();
+      lostId = (await lost.backups.create('/backups')).storeId;
       await beginAnew(scene);
-      expect((await scene.night()).warnings).toEqual(lostChain('0001'));
-      expect((await scene.night()).warnings).toBeUndefined();
+      for (let i = 0; i < 2; i++) await expectLoss(scene);
       await scene.db.admin.truncateTable('t');
-      expect((await scene.night()).warnings).toBeUndefined();
-    }));
+      await expectLoss(scene);
+      expect(await scene.numbers()).toEqual([
+        '0001-000001',
+        '0002-000001',
+        '0002-000002',
+        '0003-000001',
+      ]);
+      await exportTables(scene.db, scene.env, null, '/another', NIGHTLY);
+      await mend(scene, lost);
+      await expectSilence(scene);
+    }),
+  );
 
-  test('names the last chain that has tables, also if it has none itself', () =>
+  test('names the store that had the data, and not an earlier stand-in', () =>
     onStore(async (scene) => {
       await scene.night();
       for (let i = 0; i < 2; i++) {
-        scene.db = await scene.open();
-        expect((await scene.night()).warnings).toEqual(lostChain('0001'));
+        await beginAnew(scene);
+        await expectLoss(scene);
       }
+      scene.db = await scene.open();
+      await expectLoss(scene);
     }));
 
-  test("does not advise removing the lost store's damaged chain", () =>
+  test("names the lost store's chain also if that is damaged", () =>
     onStore(async (scene) => {
       await scene.night();
       await scene.env.fs.remove(`${(await scene.night()).dir}/_cellar.json`);
       await beginAnew(scene);
-      expect((await scene.night()).warnings).toEqual(lostChain('0001'));
+      await expectLoss(scene);
     }));
 
   test('counts as restored after an import of that folder, but not of another one', () =>
@@ -289,9 +328,11 @@ describe('a store that began empty', () => {
       await beginAnew(scene, 'seed');
       await exportTables(scene.db, scene.env, null, '/seed');
       await scene.load((scene.db = await scene.open()), '/seed');
-      expect((await scene.night()).warnings).toEqual(lostChain('0001'));
+      await expectLoss(scene);
       await scene.load((scene.db = await scene.open()), [dir!]);
-      expect((await scene.night()).warnings).toBeUndefined();
+      await expectSilence(scene);
+      await removeChain(scene, '0001');
+      await expectSilence(scene);
     }));
 
   test('is not one that restoreIfMissing has restored, at any of its starts', () =>
@@ -299,10 +340,15 @@ describe('a store that began empty', () => {
       await scene.night();
       await scene.db.backups.create('/backups');
       const backup = { to: '/backups', restoreIfMissing: true };
+      const copy = await scene.open();
+      await scene.load(copy);
       for (let start = 0; start < 4; start++) {
         await using db = await open(`/start${start}`, { ...SMALL, env: scene.env, backup });
         await db.table('t').put(`${start}`, { 'f:q': 'v' });
-        if (start !== 1) expect((await scene.night({}, null, db)).warnings).toBeUndefined();
+        if (start === 1) continue;
+        expect((await scene.night({}, null, db)).warnings).toBeUndefined();
+        expect(await scene.load(copy, '/out', REPLACE)).toEqual([]);
+        expect(await contentOf(copy, 't')).toEqual(await contentOf(db, 't'));
       }
     }));
 
@@ -330,7 +376,7 @@ describe('the import of a series', () => {
       });
     }));
 
-  test('names another chain and another schema when it fails on a duplicate', () =>
+  test('replaces a table with a unique index, and names another schema', () =>
     onStore(async (scene) => {
       const indexes = { byEmail: { on: ['email'], unique: true } } as const;
       const users = await declareTable(scene.db, { ...USERS, indexes });
@@ -343,10 +389,11 @@ describe('the import of a series', () => {
       await compact(scene.db, 'users');
       await declareTable(scene.db, { ...USERS, indexes, ttl: '1m', expiry: 'value' });
       await scene.night();
-      await expect(scene.load(copy)).rejects.toMatchObject({
-        index: 'byEmail',
-        message: expect.stringMatching(/filled by another chain.*differs from the export's/),
-      });
+      expect(await scene.load(copy, '/out', REPLACE)).toEqual([
+        expect.stringMatching(/differs from the export's/),
+      ]);
+      const copied = await declareTable(copy, { ...USERS, indexes });
+      expect(await copied.scan({ where: { email: 'x' } }).toArray()).toMatchObject([{ row: 'bo' }]);
     }));
 
   test('warns of a dropped table until its copy is dropped, but not of another job', () =>
@@ -361,7 +408,7 @@ describe('the import of a series', () => {
       for (let i = 0; i < 2; i++) {
         expect(await scene.load(copy)).toEqual([expect.stringMatching(/u is no longer exported/)]);
       }
-      expect((await scene.load(copy, '/other')).join()).not.toMatch(/no longer/);
+      expect((await scene.load(copy, '/other', REPLACE)).join()).not.toMatch(/no longer/);
       for (const table of ['t', 'u']) await drop(copy, table);
       expect(await scene.load(copy)).toEqual([]);
     }));
@@ -393,14 +440,14 @@ describe('the import of a series', () => {
       ).toEqual(['bo', 'cy']);
     }));
 
-  test('warns of a table that an earlier export has filled, unless that is of the chain', () =>
+  test('refuses a table that an earlier export has filled, unless that is of the chain', () =>
     onStore(async (scene) => {
       const [older, same] = [await scene.open(), await scene.open()];
       await exportTables(scene.db, scene.env, null, '/old');
       await scene.load(older, '/old');
       await scene.db.table('t').delete('a');
       await scene.load(same, (await scene.night()).dir);
-      expect((await scene.load(older))[0]).toMatch(/filled by another chain/);
+      await expect(scene.load(older)).rejects.toThrow('Give --replace');
       expect(await scene.load(same)).toEqual([]);
     }));
 
@@ -465,6 +512,137 @@ describe('the import of a series', () => {
       expect(await scene.load(copy)).toEqual([]);
     }),
   );
+});
+
+describe('replace', () => {
+  const FOREIGN =
+    /another store or job.*'cellar truncate t'.*import \/next\/0001-\* without --replace/;
+  const nextMonth = ({ db, env }: Scene, options = {}) =>
+    exportTables(db, env, null, '/next', { ...NIGHTLY, ...options });
+
+  /** Runs `work` on a copy that has the first night, after which the source has erased row a of t. */
+  const onCopy = (work: (scene: Scene, copy: StoreConnection) => Promise<void>) =>
+    onStore(async (scene) => {
+      await using copy = await open('/copy', { ...SMALL, env: scene.env });
+      await scene.night();
+      await scene.load(copy, '/out', REPLACE);
+      await scene.db.table('t').delete('a');
+      await scene.db.admin.vacuum('t');
+      await work(scene, copy);
+    });
+
+  test('empties a table once, also for a new folder', () =>
+    onCopy(async (scene, copy) => {
+      await nextMonth(scene);
+      expect(await scene.load(copy, '/next', REPLACE)).toEqual([]);
+      await scene.expectEqual(copy);
+      await scene.db.table('t').put('c', { 'f:q': 'c' });
+      await nextMonth(scene);
+      expect(await importTables(copy, scene.env, '/next', REPLACE)).toMatchObject([
+        { puts: 1 },
+        { puts: 0 },
+      ]);
+    }));
+
+  test.each<[RegExp, (scene: Scene, copy: StoreConnection) => Promise<unknown>]>([
+    [
+      /the export is damaged/,
+      async (scene) => {
+        const { dir, tables } = await nextMonth(scene);
+        await scene.env.fs.remove(`${dir}/${tables[1]!.files[0]!.path}`);
+      },
+    ],
+    [
+      /no family g/,
+      async (scene) => {
+        await scene.db.admin.addFamily('u', 'g');
+        await scene.db.table('u').put('a', { 'g:q': '' });
+        await nextMonth(scene);
+      },
+    ],
+    [
+      /read only/,
+      (scene, copy) =>
+        nextMonth(scene).then(() => copy.admin.alterTable({ name: 'u', READONLY: true })),
+    ],
+    [FOREIGN, (scene) => beginAnew(scene).then(() => nextMonth(scene))],
+    [
+      FOREIGN,
+      async (scene) => {
+        await scene.db.backups.fork('/store1');
+        scene.db = await scene.open();
+        await nextMonth(scene);
+      },
+    ],
+    [
+      /table u was filled by the exports of another store/,
+      async (scene) => {
+        await scene.db.backups.create('/backups');
+        await restoreBackup(scene.env, '/backups', '/store1', { tables: ['t'] });
+        await beginAnew(scene, 'u');
+        await nextMonth(scene);
+      },
+    ],
+    [FOREIGN, (scene) => nextMonth(scene, { prefix: 'b' })],
+  ])('changes no table if it fails: %s', (error, prepare) =>
+    onCopy(async (scene, copy) => {
+      await prepare(scene, copy);
+      await expect(scene.load(copy, '/next', { ...REPLACE, skipVerify: true })).rejects.toThrow(
+        error,
+      );
+      for (const name of ['t', 'u']) expect(await copy.table(name).count()).toBe(2);
+    }),
+  );
+
+  test('takes the chain of a store that was imported from the lost one', () =>
+    onCopy(async (scene, copy) => {
+      await scene.load((scene.db = await scene.open()));
+      await scene.db.table('u').delete('b');
+      await nextMonth(scene);
+      await scene.load(copy, '/next', REPLACE);
+      await scene.expectEqual(copy);
+    }));
+
+  test("adds another store's cells if its exports are named, and never empties that table", () =>
+    onCopy(async (scene, copy) => {
+      await beginAnew(scene);
+      await scene.db.table('t').put('c', { 'f:q': 'c' });
+      await scene.load(copy, (await nextMonth(scene)).dir);
+      await scene.db.table('t').put('d', { 'f:q': 'd' });
+      await nextMonth(scene);
+      await scene.load(copy, '/next', REPLACE);
+      expect(await copy.table('t').count()).toBe(4);
+      await scene.db.admin.truncateTable('t');
+      await nextMonth(scene);
+      await expect(scene.load(copy, '/next', REPLACE)).rejects.toThrow('another store');
+      await copy.admin.truncateTable('t');
+      expect(await scene.load(copy, '/next', REPLACE)).toEqual([]);
+    }));
+
+  test('gives an equal copy after a crash at any step, also if yet another chain has begun', async () => {
+    let machines: SimEnv[] = [];
+    await onCopy(async (scene, copy) => {
+      await nextMonth(scene);
+      await scene.db.table('u').delete('b');
+      await exportTables(scene.db, scene.env, null, '/last', NIGHTLY);
+      machines = await crashesOf(
+        scene.env,
+        async () => void (await scene.load(copy, '/next', REPLACE)),
+      );
+    });
+    expect(machines.length).toBeGreaterThan(5);
+    for (const [i, env] of machines.entries()) {
+      const life = async () => {
+        await using copy = await open('/copy', { ...SMALL, env });
+        await importTables(copy, env, i % 2 === 0 ? '/next' : '/last', REPLACE);
+        expect([await copy.table('t').count(), await copy.table('u').count()]).toEqual([
+          1,
+          2 - (i % 2),
+        ]);
+      };
+      await env.drive(life());
+    }
+  });
 });
 
 test('a disabled table is left out only on request, and is never called dropped', () =>
