@@ -54,6 +54,12 @@ export const BREAKS: readonly Break[] = [
     now: "name: 'hits', ttl: '2m', expiry: 'value',",
   },
   {
+    page: 'docs/export.md',
+    entry: '`wal replay` ends with 1 if it skips a load of its tables',
+    was: 'cellar put people dave info:city Lima --data store\ncellar wal replay store',
+    now: 'sleep 1; start=$(date -u +%FT%TZ)\ncellar put people dave info:city Lima --data store\ncellar wal replay store --from $start',
+  },
+  {
     page: 'docs/vacuum.md',
     entry: '`vacuum` ends with 1 if a snapshot or a named pin may keep deleted data',
     was: '--data store     # => friday',
