@@ -24,6 +24,8 @@ import { analyze } from 'eslint-scope';
  */
 
 const DECLARATION = /^(?:const|let|var|class|(?:async )?function\*?) ([\w$]+)/;
+/** Gives a renamed function its own name back. The bundler puts these before all modules. */
+const NAMING = /^__name\(([\w$]+),/;
 
 /**
  * Returns the top-level statements of `code`, in their order.
@@ -85,10 +87,12 @@ function listStatements(code, body, modules) {
   }
   let module = '';
   return body.map((node, index) => {
-    module = moduleByName.get(DECLARATION.exec(code.slice(node.start, node.end))?.[1]) ?? module;
+    const text = code.slice(node.start, node.end);
+    module = moduleByName.get(DECLARATION.exec(text)?.[1]) ?? module;
+    const home = moduleByName.get(NAMING.exec(text)?.[1]) ?? module;
     const start = body[index - 1]?.end ?? 0;
-    const statement = { start, end: node.end, module, declares: false, uses: [], users: new Set() };
-    return Object.assign(statement, { group: new Set([statement]) });
+    const statement = { start, end: node.end, module: home, declares: false, uses: [] };
+    return Object.assign(statement, { users: new Set(), group: new Set([statement]) });
   });
 }
 

@@ -87,7 +87,7 @@ describe.concurrent('the installed package', { timeout: TIMEOUT_MS }, () => {
   });
 
   // Jest reports its own last timer as a leak if other runners starve it for a second.
-  test.sequential.each([
+  test.each([
     { kind: 'CommonJS', flags: [], match: 'cjs', env: 'node', count: 11 },
     {
       kind: 'ES modules',
@@ -97,13 +97,17 @@ describe.concurrent('the installed package', { timeout: TIMEOUT_MS }, () => {
       count: 6,
     },
     { kind: 'CommonJS', flags: [], match: 'cjs', env: 'jsdom', count: 11 },
-  ])('works in Jest with $kind and the environment $env', async ({ flags, match, env, count }) => {
-    const options = ['--runInBand', '--testTimeout=60000', `--cacheDirectory=${folder}/${match}`];
-    const files = `--testMatch=**/jest*.case.${match}`;
-    const { all } = await node([...flags, tool('jest'), ...options, `--env=${env}`, files]);
-    expect(all).toContain(`${count} passed, ${count} total`);
-    expect(all).not.toContain('did not exit');
-  });
+  ])(
+    'works in Jest with $kind and the environment $env',
+    { concurrent: false },
+    async ({ flags, match, env, count }) => {
+      const options = ['--runInBand', '--testTimeout=60000', `--cacheDirectory=${folder}/${match}`];
+      const files = `--testMatch=**/jest*.case.${match}`;
+      const { all } = await node([...flags, tool('jest'), ...options, `--env=${env}`, files]);
+      expect(all).toContain(`${count} passed, ${count} total`);
+      expect(all).not.toContain('did not exit');
+    },
+  );
 
   test('loads each part of the library at its first use', async () => {
     // With the code cache, the parts would not show in `require.cache`.

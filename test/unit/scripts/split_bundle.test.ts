@@ -53,6 +53,13 @@ test.each([
     a: 'const table = [];\ntable.push(7);\nfunction first() { return table[0]; }',
     main: `const copy = [...table];\n${entry('return [copy, first()];')}`,
   },
+  {
+    name: 'a name that is restored before its module, whose function runs while it loads',
+    runtime: `function __name(f, value) { Object.defineProperty(f, 'name', { value }); }
+__name(f$1, "f");`,
+    a: `const table = [7 ${LONG}];\nfunction f$1() { return table[0]; }\nconst first = [f$1(), f$1.name];`,
+    main: entry('return first;'),
+  },
 ])('keeps the results with $name', ({ name, ...sources }) => {
   const { whole, start } = split(sources);
   const [got, want] = [start(), run(whole)];
