@@ -8,7 +8,7 @@
  */
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { ApiClient } from '../../protocol/client/txn/index.ts';
-import { IllegalArgumentException } from '../../base/model/index.ts';
+import { IllegalArgumentException, TransactionException } from '../../base/model/index.ts';
 import { HttpRefusal } from './api/answers.ts';
 import type { Authenticator } from './api/index.ts';
 import { Router } from './router.ts';
@@ -31,9 +31,9 @@ export function addAdvertiseRoutes(
   });
   addRoute(app, 'GET /advertise', shown);
   const set = ({ body }: { readonly body: unknown }): object => {
-    const { address } = (body ?? {}) as { address?: unknown };
+    const { address, ...others } = (body ?? {}) as { address?: unknown };
     const parsed = typeof address === 'string' ? parseHostPort(address) : null;
-    if (parsed === null && address !== null) {
+    if ((parsed === null && address !== null) || Object.keys(others).length > 0) {
       const message = 'send {"address": "host:port"}, or null for none';
       throw new HttpRefusal(400, 'IllegalArgumentException', message);
     }
@@ -45,6 +45,8 @@ export function addAdvertiseRoutes(
 
 /** Sends an error in the short form of the routes outside /api. */
 function sendRefusal(reply: FastifyReply, error: unknown): FastifyReply {
+  if (error instanceof TransactionException)
+    return reply.code(400).send({ error: error.code, message: error.message });
   if (!(error instanceof HttpRefusal)) throw error;
   return reply.code(error.statusCode).send({ error: error.error, message: error.message });
 }

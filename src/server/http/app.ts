@@ -31,7 +31,6 @@ import { addMonitoringRoutes } from './monitoring.ts';
 import { openApiDocument } from './openapi/document.ts';
 import { addRoute } from './routes.ts';
 import { addRpcTunnel } from './rpc_tunnel.ts';
-import { addWarnings } from './warnings.ts';
 
 export interface HttpServerOptions {
   readonly connection: Connection;
@@ -99,7 +98,6 @@ export class HttpServer implements ProtocolServer {
       );
     addOriginCheck(app, authenticator, options.advertiser);
     addRpcTunnel(app.server, authenticator, options.acceptRpc);
-    addWarnings(app);
     addErrorHandlers(app);
     addConsoleRoutes(app);
     addRoute(app, 'GET /api/openapi.json', () => openApiDocument(routes));

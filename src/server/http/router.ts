@@ -5,7 +5,7 @@ import { ROUTES, addRoute } from './routes.ts';
 import { HttpRefusal, ok, shownError } from './api/answers.ts';
 import type { Answer } from './api/answers.ts';
 import type { Authenticator, Caller } from '../access/auth.ts';
-import { readParameters } from './api/request.ts';
+import { checkQuery, readParameters } from './api/request.ts';
 import type { Parameters } from './api/request.ts';
 
 type Handler = (request: FastifyRequest, reply: FastifyReply, caller: Caller) => unknown;
@@ -38,7 +38,9 @@ export class Router {
   ): void {
     const checked = async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> => {
       try {
-        return await handler(request, reply, await this.#admit(name, request, reply));
+        const caller = await this.#admit(name, request, reply);
+        checkQuery(request);
+        return await handler(request, reply, caller);
       } catch (error) {
         return onError(reply, error);
       }

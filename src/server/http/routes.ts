@@ -1,7 +1,7 @@
 /**
  * Declares every HTTP route once. A handler is registered under a route's name, and these follow
  * from the declaration: the access check (router.ts), the parameters that are read
- * (api/request.ts), the warnings about all others (warnings.ts) and the OpenAPI document.
+ * and the refusal of all others (api/request.ts), and the OpenAPI document.
  */
 import type { FastifyInstance, FastifyRequest, RouteHandlerMethod } from 'fastify';
 import { invariant } from '../../io/index.ts';
@@ -23,8 +23,6 @@ export interface Route {
   readonly takes?: readonly string[];
   /** PUT is an alias of this POST. */
   readonly hasPut?: boolean;
-  /** An unknown parameter is refused. Otherwise it gets a warning. */
-  readonly isStrict?: boolean;
   /** Left out of the request metrics: monitors poll it, or it streams as long as its client wants. */
   readonly isUncounted?: boolean;
 }
@@ -54,8 +52,7 @@ const SMALL: More = { bodyBytesMax: 64 * 1024 };
 const LARGE: More = { bodyBytesMax: 4 * 1024 * 1024 };
 const PUT: More = { hasPut: true };
 const UNCOUNTED: More = { isUncounted: true };
-/** Strict, because a delete with a misspelt `columns` would take the whole row. */
-const WRITE: More = { isStrict: true, bodyBytesMax: WRITE_BYTES_MAX };
+const WRITE: More = { bodyBytesMax: WRITE_BYTES_MAX };
 const STEP: More = { ...PUT, ...LARGE };
 const LOADS: More = { ...PUT, takes: [LINES, BYTES] };
 
@@ -73,7 +70,7 @@ const PAGE = 'prefix start stop after limit reversed';
 const BLOCK = 'column values encoding server_id';
 const CUT = 'max_cells max_value_bytes';
 const TASK =
-  'task table tables options out dir dest src hfiles keep from to target get scan count action snapshot client';
+  'task table tables options out dir dest src hfiles keep from to target get scan count action snapshot url release firstAskedMs client';
 
 /** The members of parameters that are objects. */
 export const NESTED_MEMBERS: Readonly<Record<string, readonly string[]>> = {

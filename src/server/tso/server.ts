@@ -13,7 +13,6 @@ import { Sockets, makeApp } from '../http/app.ts';
 import { BodyDeadlines } from '../http/deadlines.ts';
 import { HTTP_LIMITS } from '../http/limits.ts';
 import { addOriginCheck } from '../http/origin_check.ts';
-import { addWarnings } from '../http/warnings.ts';
 import { Listener } from '../net/listener.ts';
 import { hostPortText } from '../net/place.ts';
 import type { HostPort } from '../net/place.ts';
@@ -98,7 +97,6 @@ export async function startTsoServer(options: TsoServerOptions): Promise<TsoServ
     const deps = routeDependencies(env, options.api ?? {}, tls, new RequestMemory());
     addOriginCheck(app, deps.authenticator, { advertised });
     new BodyDeadlines(app.server, env, HTTP_LIMITS);
-    addWarnings(app);
     addOracleRoutes(app, { ...deps, oracle, logger });
     await app.ready();
     app.server.emit('listening'); // Starts Node's watch over slow headers.

@@ -1,5 +1,6 @@
 /** Serializable jobs that the command line and the HTTP API share. */
 export { resolvePaths, runPortableTask, runTask, taskOf } from './tasks.ts';
+export { membersOfTask } from './task_types.ts';
 export { runForCommand } from './command_task.ts';
 export { exists, requireVisible } from './visible.ts';
 export { TASKS, managerOf, syncBackups } from './task_table.ts';

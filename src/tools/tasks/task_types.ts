@@ -88,6 +88,44 @@ export type Task<K extends TaskKind = TaskKind> = {
 }[K];
 export type TaskResults = { readonly [K in TaskKind]: Signatures[K][1] };
 
+type KeysOf<T> = T extends unknown ? keyof T : never;
+type OwnMembers<K extends TaskKind> = Exclude<KeysOf<Signatures[K][0]>, 'options'>;
+
+/** Objects, so that the compiler finds a member that is missing here. */
+const MEMBERS: { readonly [K in TaskKind]: Readonly<Record<OwnMembers<K>, true>> } = {
+  export: { tables: true, out: true },
+  import: { dir: true },
+  backup: { dest: true, firstAskedMs: true },
+  restore: { dest: true },
+  fork: { dir: true },
+  replay: { src: true, hfiles: true },
+  archive: { keep: true, release: true },
+  diff: { table: true, from: true, to: true },
+  check: {},
+  explain: { table: true, target: true },
+  read: { table: true, get: true, scan: true, count: true },
+  snapshot: { action: true },
+  'snapshot-export': { snapshot: true, out: true },
+  maintain: {},
+  'vacuum-plan': { table: true },
+  'backup-owner': { dest: true },
+  'backup-sync': {},
+  reconcile: { dest: true },
+  push: { url: true },
+  'push-status': {},
+  'push-cancel': {},
+  pull: { url: true },
+  'pull-status': {},
+  unfollow: {},
+};
+
+/** Returns the names of the members that a task of this kind may have. */
+export const membersOfTask = (kind: TaskKind): string[] => [
+  'task',
+  'options',
+  ...Object.keys(MEMBERS[kind]),
+];
+
 /** A task's cancellation and progress callback, and the receiver of its items. */
 export interface TaskWork extends WorkOptions {
   /** Resolves when the receiver can take more, or with false to stop the task. */

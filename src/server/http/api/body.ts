@@ -11,7 +11,7 @@ import { HttpRefusal } from './answers.ts';
 export const BODIES_BYTES_MAX: number = 64 * 1024 * 1024;
 const OTHER_COMPRESSION = /\b(?:br|compress|deflate|gzip|zstd)\b/i;
 
-/** The `body` of a request, until its handler reads it. */
+/** The `body` of a request, which its handler reads. */
 export class UnreadBody {
   readonly stream: Readable;
   readonly hold: Hold;
@@ -27,8 +27,6 @@ export type BodyRequest = Pick<FastifyRequest, 'body' | 'headers'>;
 /** Makes the scope's handlers read their own bodies, and counts each body until its response. */
 export function addBodyHooks(scope: FastifyInstance, memory: RequestMemory): void {
   const pool = memory.pool('json', BODIES_BYTES_MAX);
-  // Reading a body replaces the request's `body`, so its hold is remembered here.
-  const holds = new WeakMap<FastifyRequest, Hold>();
   scope.removeAllContentTypeParsers();
   scope.addContentTypeParser('*', (_request, stream, done) =>
     done(null, new UnreadBody(stream, pool.hold())),
@@ -38,14 +36,13 @@ export function addBodyHooks(scope: FastifyInstance, memory: RequestMemory): voi
     route.handler = function (request, reply): unknown {
       const { body } = request;
       if (!(body instanceof UnreadBody)) return handler.call(this, request, reply);
-      holds.set(request, body.hold);
       return Promise.resolve(handler.call(this, request, reply)).finally(() => body.hold.set(0));
     };
   });
   // Release the body here too. A handler ends only when its streamed response does, and a pipelined
   // response whose connection has closed never ends.
   scope.addHook('onSend', (request, _reply, payload, done) => {
-    holds.get(request)?.set(0);
+    if (request.body instanceof UnreadBody) request.body.hold.set(0);
     done(null, payload);
   });
 }

@@ -4,7 +4,6 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../../core/feed/index.ts';
 import type { ChangesOptions, FormatOptions } from '../../../core/feed/index.ts';
 import { countedStream } from '../large_responses.ts';
-import { warningsMember } from '../warnings.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { badRequest, bigintOf, flagOf, numberOf, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
@@ -47,7 +46,6 @@ async function send(
     next: null,
     gaps: 0,
     hasProgressLines: formatter.tellsProgress,
-    closing: warningsMember(request),
   };
   // MIN_DELTA has its lines only at the window's end.
   const limit = query['mode'] === 'MIN_DELTA' ? undefined : numberOf(query, 'limit');
@@ -122,8 +120,6 @@ interface Page {
   gaps: number;
   /** The format allows lines that are not changes. */
   readonly hasProgressLines: boolean;
-  /** Further members of its last line. */
-  readonly closing: object;
 }
 
 /** Yields the lines in pieces. A page ends after the commit that reaches `limit` lines. */
@@ -158,7 +154,7 @@ async function* piecesOf(
     if (isFull) break;
   }
   if (page.next !== null && page.hasProgressLines && options.follow !== true) {
-    text += `${JSON.stringify({ next_from_tso: String(page.next), ...page.closing })}\n`;
+    text += `${JSON.stringify({ next_from_tso: String(page.next) })}\n`;
   }
   if (text !== '') yield text;
 }

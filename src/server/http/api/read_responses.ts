@@ -5,7 +5,6 @@ import { nextTurn } from '../../../io/index.ts';
 import { SLICE_BYTES, NO_MEMORY_ANSWER, slicesOf, whenClosed } from '../large_responses.ts';
 import { JSON_TYPE, sendAnswer, sendAs } from '../router.ts';
 import type { Router } from '../router.ts';
-import { warningsMember } from '../warnings.ts';
 import { ok } from './answers.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { jsonPieces } from './lazy_json.ts';
@@ -42,7 +41,7 @@ export function addJsonRead(
     const query = await readParameters(request, deps.connection.transactions.serverId);
     return sendRead(deps, reply, JSON_TYPE, async () => {
       const { members, rowBytes } = await read(deps, query, request);
-      const pieces = jsonPieces(ok({ ...members, ...warningsMember(request) }).body);
+      const pieces = jsonPieces(ok(members).body);
       // With `max_cells` or `max_value_bytes`, large rows may make a short response.
       const { start, isWhole } = takeStart(
         pieces,

@@ -3,11 +3,11 @@
  * send. The readers of one parameter return undefined if it is absent, and throw BAD_REQUEST.
  */
 import type { FastifyRequest } from 'fastify';
-import { TransactionException } from '../../../base/model/index.ts';
+import { TransactionException, closest, isJsonObject } from '../../../base/model/index.ts';
 import type { TransactionName } from '../../../base/model/index.ts';
 import { decodeWhole, parseExactJson } from '../../../base/text/index.ts';
 import { readWholeBody } from '../body_reader.ts';
-import { routeOf } from '../routes.ts';
+import { NESTED_MEMBERS, routeOf } from '../routes.ts';
 import { bodyOf } from './body.ts';
 
 export type Parameters = Readonly<Record<string, unknown>>;
@@ -23,8 +23,8 @@ const HEADERS: readonly (readonly [header: string, parameter: string])[] = [
 
 /**
  * Returns the parameters from the places that the request's route declares, the body's over the
- * query's. Throws as `jsonBody` does, BAD_REQUEST for an unknown parameter of a strict route, and
- * WRONG_SERVER if the route takes `server_id` and that is not `serverId`.
+ * query's. Throws as `jsonBody` does, and WRONG_SERVER if the route takes `server_id` and that is
+ * not `serverId`.
  */
 export async function readParameters(
   request: FastifyRequest,
@@ -33,15 +33,7 @@ export async function readParameters(
   const route = routeOf(request)!;
   const query = request.query as Parameters;
   const body = route.body.length === 0 ? {} : await jsonBody(request);
-  const unknown = route.isStrict
-    ? (Object.keys(query)[0] ?? Object.keys(body).find((name) => !route.body.includes(name)))
-    : undefined;
-  if (unknown !== undefined) {
-    throw badRequest(
-      `'${unknown.slice(0, 60)}' is not read here: send a JSON body with ${route.body.join(', ')}`,
-    );
-  }
-  const parameters = route.query.length === 0 ? body : { ...query, ...body };
+  const parameters = { ...query, ...body };
   const isPinned = route.query.includes('server_id') || route.body.includes('server_id');
   if (isPinned) checkServer(parameters, serverId!);
   return parameters;
@@ -62,8 +54,8 @@ export function headerParameters(request: FastifyRequest): Parameters {
 }
 
 /**
- * Returns the JSON object of a body, empty for none, and leaves it in `request.body`. Throws
- * BAD_REQUEST, and the errors of body.ts, such as for a body above the route's limit.
+ * Returns the JSON object of a body, empty for none. Throws BAD_REQUEST, also for an unknown member,
+ * and the errors of body.ts, such as for a body above the route's limit.
  */
 export async function jsonBody(request: FastifyRequest): Promise<Parameters> {
   const body = bodyOf(request, routeOf(request)!.bodyBytesMax ?? request.routeOptions.bodyLimit);
@@ -80,11 +72,42 @@ export async function jsonBody(request: FastifyRequest): Promise<Parameters> {
     const { message } = error as Error;
     throw badRequest(error instanceof SyntaxError ? `the body is not JSON: ${message}` : message);
   }
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw badRequest('the body is a JSON object');
+  if (!isJsonObject(value)) throw badRequest('the body is a JSON object');
+  checkBody(value, routeOf(request)!.body);
+  return value;
+}
+
+/** Throws BAD_REQUEST if the query has a parameter that the route does not read there. */
+export function checkQuery(request: FastifyRequest): void {
+  const { query, body } = routeOf(request)!;
+  const given = request.query as Parameters;
+  const misplaced = body.find((name) => Object.hasOwn(given, name) && !query.includes(name));
+  if (misplaced !== undefined)
+    throw badRequest(`send '${misplaced}' in the JSON body, not in the query`);
+  refuseUnknown(given, query, 'the query');
+}
+
+function checkBody(body: object, known: readonly string[], place: string = 'the body'): void {
+  refuseUnknown(body, known, place);
+  for (const [name, value] of Object.entries(body) as [string, unknown][]) {
+    if (name === 'items' && Array.isArray(value)) {
+      const ofItem = known.filter((one) => one !== name);
+      for (const item of value.filter(isJsonObject)) checkBody(item, ofItem, 'an item');
+    } else if (Object.hasOwn(NESTED_MEMBERS, name) && isJsonObject(value)) {
+      refuseUnknown(value, NESTED_MEMBERS[name]!, `'${name}'`);
+    }
   }
-  request.body = value;
-  return value as Parameters;
+}
+
+/** Throws BAD_REQUEST if `given` has a name that is not among `known`. */
+export function refuseUnknown(given: object, known: readonly string[], place: string): void {
+  const unknown = Object.keys(given)
+    .find((name) => !known.includes(name))
+    ?.slice(0, 60);
+  if (unknown === undefined) return;
+  const hint = closest(unknown, known);
+  const remedy = hint === null ? `it takes ${known.join(', ') || 'none'}` : `did you mean ${hint}?`;
+  throw badRequest(`unknown parameter '${unknown}' in ${place}: ${remedy}`);
 }
 
 export function badRequest(message: string): TransactionException {

@@ -40,11 +40,9 @@ function checkAllowed(deps: ApiDependencies): void {
   );
 }
 
-/** Throws BAD_REQUEST for a misspelt or empty parameter, which would otherwise empty the store. */
+/** Throws BAD_REQUEST for an empty parameter, which would otherwise empty the store. */
 async function fixtureOf(request: FastifyRequest): Promise<string | undefined> {
-  const { fixture, ...others } = await readParameters(request);
-  const [other] = Object.keys(others);
-  if (other !== undefined) throw badRequest(`'${other.slice(0, 200)}' is unknown: send fixture`);
+  const { fixture } = await readParameters(request);
   if (fixture === undefined || (typeof fixture === 'string' && fixture !== '')) return fixture;
   throw badRequest('fixture must be a text that is not empty');
 }

@@ -11,16 +11,15 @@ import { PassThrough } from 'node:stream';
 import { plainOf, richOf } from '../../../base/codec/index.ts';
 import { rowBytesOf } from '../../../protocol/budget/index.ts';
 import { checkProtocol } from '../../../protocol/client/index.ts';
-import { runForCommand, taskOf } from '../../../tools/tasks/index.ts';
+import { membersOfTask, runForCommand, taskOf } from '../../../tools/tasks/index.ts';
 import type { WorkFigures } from '../../../tools/work/index.ts';
 import type { Task, TaskWork } from '../../../tools/tasks/index.ts';
 import { StoreException, toError } from '../../../io/index.ts';
 import { shutOutCluster } from '../../access/guards.ts';
 import { countedStream, whenClosed } from '../large_responses.ts';
-import { warningsMember } from '../warnings.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { jsonPieces, lazyValue } from './lazy_json.ts';
-import { jsonBody } from './request.ts';
+import { jsonBody, refuseUnknown } from './request.ts';
 import { LINES_TYPE, sendAs } from '../router.ts';
 import type { Router } from '../router.ts';
 
@@ -33,13 +32,13 @@ export function addTaskRoute(router: Router, deps: ApiDependencies): void {
     const { client = { protocol: 1 }, ...members } = await jsonBody(request);
     checkProtocol({ ...(client as object) }, 'the command', 'the server');
     const task = taskOf(richOf(members));
+    refuseUnknown(members, membersOfTask(task.task), `task ${task.task}`);
     await deps.paths.of(client).checkTask(task);
     if (deps.needsPassword && task.task === 'pull' && task.options.follow !== undefined)
       throw shutOutCluster(task.url);
     const lines = new PassThrough();
     whenClosed(reply, () => lines.destroy());
-    const closing = warningsMember(request);
-    void report(deps, task, lines).then((last) => lines.end(lineOf({ ...last, ...closing })));
+    void report(deps, task, lines).then((last) => lines.end(lineOf(last)));
     return sendAs(reply, LINES_TYPE, countedStream(deps, reply, lines));
   });
 }

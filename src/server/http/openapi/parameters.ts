@@ -99,6 +99,7 @@ function taskSchemas(): Record<string, Schema> {
     keep: { type: ['boolean', 'null'], description: 'Whether the log is archived.' },
     options: object('The options of the library function of this task.'),
     out: text('Folder on the server to export into.'),
+    release: text('The backup whose chain the archive of the WAL no longer serves.'),
     scan: object('The scan options of a read.'),
     snapshot: text('The table snapshot to export.'),
     src: text('Folder on the server with the log to replay.'),
@@ -107,6 +108,8 @@ function taskSchemas(): Record<string, Schema> {
     target: object('The get or scan to explain.'),
     task: text('For example backup, restore, export, import, fork, diff, check or read.'),
     to: { description: 'The later time of a diff.' },
+    url: text('The cluster of a push or a pull.'),
+    firstAskedMs: integer('When a backup that begins again was first asked for.'),
   };
 }
 

@@ -22,7 +22,7 @@ const object = (required: Members, optional: Members = {}): Schema => ({
   properties: { ...required, ...optional },
 });
 const ok = (required: Members, optional: Members = {}): Schema =>
-  object({ status: { const: 'OK' }, ...required }, { ...optional, warnings: list(text) });
+  object({ status: { const: 'OK' }, ...required }, optional);
 
 /** Returns the schemas by name. */
 export function responseSchemas(): Members {

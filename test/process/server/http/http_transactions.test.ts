@@ -467,8 +467,9 @@ test('a stream job joins and takes over, and bad requests are refused', async ()
   await post('load?label=p-0-1-1&table=t&encoding=utf8', { row: 'r', put: { 'f:q': '' } });
   await post('commit', { label: 'p-0-1-1', one_phase: true });
   const replay = { code: 409, error: 'REPLAY', label: 'p-0-1-1', retryable: false };
-  expect(await post('check', { ...start, job_id: 'b' })).toMatchObject(replay);
+  expect(await post('check', { job_id: 'b', table: 't', prefix: 'p', from })).toMatchObject(replay);
   const next = await post('join', { ...start, job_id: 'b', allow_replay: true });
-  expect(await post('takeover', { ...next, ...subtask })).toMatchObject({ code: 200 });
+  const second = { run: next.run, epoch: next.epoch, since: next.since, ...subtask };
+  expect(await post('takeover', second)).toMatchObject({ code: 200 });
   expect(await post('join', start)).toMatchObject({ code: 409, error: 'SUPERSEDED' });
 });
