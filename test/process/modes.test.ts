@@ -85,11 +85,11 @@ describe.skipIf(process.platform === 'win32')('modes', () => {
     }
   });
 
-  test('an export from a server is private', async () => {
+  test('an export over RPC is private', async () => {
     const { cellar, modes } = start();
     await using db = await fill(await open());
     await using server = await startServer({ connection: db, port: 0, http: { port: 0 } });
-    await cellar(`export t out --server ${server.addresses.http}`);
+    await cellar(`export t out --server hbase+rpc://${server.addresses.rpc}`);
     expect(modes('out')).toEqual(['700']);
   });
 
