@@ -113,11 +113,19 @@ export function backingUp(
     const hasTables = (options.tables ?? []).every((name) => store.content.has(name));
     const canGoOn = options.tables === undefined && hasChain(store, [...models.values()]);
     const delayMs = prunesMeanwhile && models.size > 0 ? world.random.int(100) : null;
+    // A store in the place of another one takes its backup, and then throws.
+    const mayStandIn = [...models.values()].some(
+      (one) => one.dir === dir && one.identity !== store.identity,
+    );
+    const allowLoss = (error: Error) => {
+      if (!mayStandIn || !error.message.includes('was taken, but this store began empty'))
+        throw error;
+    };
     const outcome = await world.attemptOn(
       dir,
       (db, { env, work }) =>
         together([
-          db.backups.create(dest, { ...options, ...work }),
+          db.backups.create(dest, { ...options, ...work }).catch(allowLoss),
           delayMs === null
             ? null
             : env.timers.sleep(delayMs).then(() => pruneBackups(env, dest, { chains: 1 }, work)),
