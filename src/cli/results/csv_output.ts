@@ -6,9 +6,12 @@ import { HEADER_ROWS, HELD_BYTES_MAX, HeldRows, type RowCodec, type TempEnv } fr
 import { CsvLines } from './line_formats.ts';
 import type { RowValues } from './row_values.ts';
 
-const LINES: RowCodec<string> = {
-  sizeOf: (line) => line.length + 32,
-  encode: (line) => Buffer.from(line),
+/** Lines wait in blocks, because one conversion of many lines is several times as fast. */
+const BLOCK_LENGTH = 16 * 1024;
+
+const BLOCKS: RowCodec<string> = {
+  sizeOf: ({ length }) => length,
+  encode: (block) => Buffer.from(block),
   decode: (bytes) => bytes.toString(),
 };
 
@@ -20,41 +23,47 @@ export class CsvOutput {
   readonly #first: Result[] = [];
   #firstBytes = 0;
   #lines: CsvLines | null = null;
+  /** The start of the header. */
+  #keyField = '';
+  readonly #block: string[] = [];
+  #blockLength = 0;
   readonly #held: HeldRows<string>;
-  /** The number of fields, by the index of the first held line that has so many. */
-  readonly #widths = new Map<number, number>();
-  /** Null until it is printed. */
-  #header: string | null = null;
+  /** The number of fields in the lines of each held block. */
+  readonly #widths: number[] = [];
 
   /** With `hasAllNames`, the read names each of its columns, and no line waits. Call `close`. */
   constructor(printer: Printer, values: RowValues, hasAllNames: boolean, env: TempEnv) {
     this.#printer = printer;
     this.#values = values;
     this.#hasAllNames = hasAllNames;
-    this.#held = new HeldRows(env, LINES);
+    this.#held = new HeldRows(env, BLOCKS);
   }
 
   /** Takes the next whole rows. Returns as `Printer#flushIfFull`, and throws as `CsvLines` does. */
   async print(given: Result[], isLast: boolean): Promise<boolean> {
     const rows = this.#lines === null ? this.#noteNames(given, isLast) : given;
     if (rows === null) return true;
+    const printer = this.#printer;
     const lines = (this.#lines ??= new CsvLines(this.#values.names()));
+    this.#keyField ||= `${this.#values.names()[0]},`;
+    if (this.#hasAllNames && !lines.isClosed) await this.#release(lines);
     for (const row of rows) {
       const { width } = lines;
-      this.#values.addTo(lines, row);
-      if (this.#header !== null) this.#printLine(lines.take());
+      const line = this.#format(lines, row);
+      if (!lines.isClosed && (lines.width > width || this.#blockLength > BLOCK_LENGTH)) {
+        await this.#holdBlock(width);
+        if (this.#held.isFull && !(await this.#release(lines))) return false;
+      }
+      if (lines.isClosed) printer.line(line);
       else {
-        const { count } = this.#held;
-        if (count === 0 || lines.width > width) this.#widths.set(count, lines.width);
-        const writing = this.#held.add(lines.take());
-        if (writing !== undefined) await writing;
-        if ((this.#hasAllNames || this.#held.isFull) && !(await this.#release(lines))) return false;
+        this.#block.push(line);
+        this.#blockLength += line.length;
       }
       // The text of many large rows might not fit the heap.
-      if (this.#printer.isFull && !(await this.#printer.flush())) return false;
+      if (printer.isFull && !(await printer.flush())) return false;
     }
-    if (isLast && this.#header === null && !(await this.#release(lines))) return false;
-    return this.#printer.flushIfFull();
+    if (isLast && !lines.isClosed && !(await this.#release(lines))) return false;
+    return printer.flushIfFull();
   }
 
   close(): Promise<void> {
@@ -73,26 +82,42 @@ export class CsvOutput {
     return isLast || hasEnough() ? this.#first.splice(0) : null;
   }
 
+  /** Returns the line of a row. `load` skips one that repeats the header, so that gets an escape. */
+  #format(lines: CsvLines, row: Result): string {
+    this.#values.addTo(lines, row);
+    const line = lines.take();
+    const isHeader = line.startsWith(this.#keyField) && line === lines.header;
+    return this.#printer.text(isHeader ? escapeBytes(Buffer.from(line[0]!)) + line.slice(1) : line);
+  }
+
+  async #holdBlock(width: number): Promise<void> {
+    if (this.#block.length === 0) return;
+    this.#widths.push(width);
+    this.#blockLength = 0;
+    await this.#held.add(this.#block.splice(0).join('\n'));
+  }
+
   /** Prints the header and the held lines. Returns false if nobody reads the output any more. */
   async #release(lines: CsvLines): Promise<boolean> {
     const printer = this.#printer;
-    printer.line(printer.text((this.#header = lines.closeHeader())));
-    let [index, padding] = [0, ''];
-    for await (const part of this.#held.take()) {
-      for (const line of part) {
-        const width = this.#widths.get(index++);
-        if (width !== undefined) padding = ','.repeat(lines.width - width);
-        this.#printLine(line + padding);
+    await this.#holdBlock(lines.width);
+    lines.isClosed = true;
+    printer.line(printer.text(lines.header));
+    let index = 0;
+    for await (const blocks of this.#held.take()) {
+      for (const block of blocks) {
+        printer.line(padLines(block, lines.width - this.#widths[index++]!));
         if (printer.isFull && !(await printer.flush())) return false;
       }
     }
     await this.close();
     return true;
   }
+}
 
-  /** `load` skips a line that repeats the header, so such a row gets an escape. */
-  #printLine(line: string): void {
-    const own = line === this.#header ? escapeBytes(Buffer.from(line[0]!)) + line.slice(1) : line;
-    this.#printer.line(this.#printer.text(own));
-  }
+/** Returns the lines with `count` more empty fields each. A line end in quotes ends no line. */
+function padLines(block: string, count: number): string {
+  if (count === 0) return block;
+  const padding = ','.repeat(count);
+  return block.replaceAll(/"[^"]*"|\n|$/g, (found) => (found[0] === '"' ? found : padding + found));
 }

@@ -27,11 +27,12 @@ export interface LineFormat {
   take(): string;
 }
 
-/** A new name gets the next column. After `closeHeader`, adding its value throws DoNotRetryIOException. */
+/** A new name gets the next column. Once `isClosed`, adding its value throws DoNotRetryIOException. */
 export class CsvLines implements LineFormat {
   readonly #places = new Map<string, number>();
   readonly #fields: string[] = [];
-  #isClosed = false;
+  /** The header is printed. */
+  isClosed = false;
 
   constructor(names: readonly string[]) {
     for (const name of names) this.#placeOf(name);
@@ -42,9 +43,8 @@ export class CsvLines implements LineFormat {
     return this.#fields.length;
   }
 
-  /** Returns the header without its end. */
-  closeHeader(): string {
-    this.#isClosed = true;
+  /** The header up to now, without its end. */
+  get header(): string {
     return csvLine([...this.#places.keys()]);
   }
 
@@ -72,7 +72,7 @@ export class CsvLines implements LineFormat {
   #placeOf(name: string): number {
     const place = this.#places.get(name);
     if (place !== undefined) return place;
-    if (this.#isClosed) {
+    if (this.isClosed) {
       throw new DoNotRetryIOException(
         `the CSV is incomplete: column ${name} appeared after the header, for which the temporary folder could not keep all rows. ` +
           'Set TMPDIR to a folder with more space, name every column with --columns, or use --format jsonl',

@@ -99,7 +99,10 @@ export class UntypedRows implements RowValues {
           type: 'Put',
           value: cells.value(i),
         });
-        line.add(heading, { text: String(value), json: toJson(jsonValue(value)) });
+        // Text gets the escape that keeps `load` from decoding its own `\x`.
+        const isText = typeof value === 'string' && value === asText(cells.value(i));
+        if (isText) line.add(heading, shownBytes(cells.value(i)));
+        else line.add(heading, { text: String(value), json: toJson(jsonValue(value)) });
       } else if (sizedType !== undefined) {
         const bytes = cells.value(i);
         const mayBeWords = asText(bytes) !== null || !fitsType(bytes, sizedType);

@@ -116,6 +116,7 @@ test.each(['', '--typed'])('a CSV has the columns of its late rows: %s', async (
   const cli = new CliHarness(open);
   const db = await open('store', { env: cli.env });
   await db.admin.createTable({ name: 't', families: ['f'] });
+  const VALUE = 'a "line"\nend';
   const late = new Map([
     [1000, 'f:z'],
     [2999, 'f:a'],
@@ -123,14 +124,14 @@ test.each(['', '--typed'])('a CSV has the columns of its late rows: %s', async (
   const keys = Array.from({ length: 3000 }, (_, i) => `${10_000 + i}`);
   await db
     .table('t')
-    .batch(keys.map((put, i) => ({ put, values: { [late.get(i) ?? 'f:q']: 'v' } })));
+    .batch(keys.map((put, i) => ({ put, values: { [late.get(i) ?? 'f:q']: VALUE } })));
   await db.close();
   await cli.run(words('types t f=text'));
   const { status, stdout } = await cli.run(words(`scan t --format csv ${flags}`));
   const header = [flags === '' ? 'row' : '_row', 'f:q', 'f:z', 'f:a'];
   const lines = keys.map((key, i) => [
     key,
-    ...header.slice(1).map((name) => (name === (late.get(i) ?? 'f:q') ? 'v' : '')),
+    ...header.slice(1).map((name) => (name === (late.get(i) ?? 'f:q') ? VALUE : '')),
   ]);
   expect([status, parse(stdout)]).toEqual([0, [header, ...lines]]);
 });

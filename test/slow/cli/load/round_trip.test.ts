@@ -125,6 +125,12 @@ describe.for(FORMATS)('as %s', (format) => {
     await fc.assert(property, { ...RUNS, numRuns: RUNS.numRuns / 3 });
   });
 
+  test('text that --as shows comes back', async () => {
+    const cli = new CliHarness(open);
+    for (const line of ['create t f', 'put t r f:a C:\\x5Cx41']) await cli.run(words(line));
+    await expectCopy(cli, 'copy', `${format} --as f=text`, '--create');
+  });
+
   test('a row like the header, a blank row and a last row of totals come back', async () => {
     const cli = new CliHarness(open);
     for (const line of ['create t f', 'put t row f:a f:a', "put t ' ' f:a ''", 'put t total f:a 1'])
