@@ -46,11 +46,15 @@ const anyValue = fc.oneof(
     .map((one) => numberBytes(one, 'double')),
   fc.tuple(fc.bigInt(-2n, 2n), fc.bigInt(0n, 60n)).map(([a, b]) => numberBytes(a << b, 'long')),
 );
-const ROWS = fc
-  .sample(fc.tuple(anyText, fc.dictionary(fc.constantFrom(...COLUMNS), anyValue, { minKeys: 1 })), {
-    seed: 1,
-    numRuns: 1200,
-  })
+const ROWS = (
+  await fc.sample(
+    fc.tuple(anyText, fc.dictionary(fc.constantFrom(...COLUMNS), anyValue, { minKeys: 1 })),
+    {
+      seed: 1,
+      numRuns: 1200,
+    },
+  )
+)
   .map(([key, cells], i) => ({ key: Buffer.from(key + i), cells }))
   .sort((a, b) => Buffer.compare(a.key, b.key));
 
