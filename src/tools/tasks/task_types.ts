@@ -45,7 +45,11 @@ interface Signatures {
     ExportManifest,
   ];
   import: [{ dir: string | readonly string[]; options: ImportOptions }, readonly ImportedTable[]];
-  backup: [{ dest: string; options: BackupOptions }, BackupSummary & Pick<LogKeeping, 'warnings'>];
+  /** `firstAskedMs` is not read. The last release's command sends it when it begins again. */
+  backup: [
+    { dest: string; options: BackupOptions; firstAskedMs?: number },
+    BackupSummary & Pick<LogKeeping, 'warnings'>,
+  ];
   restore: [{ dest: string; options: RestoreOptions }, RestoreReport];
   fork: [{ dir: string; options: ForkOptions }, ForkReport];
   /** With `hfiles`, writes HFiles into that folder instead of the store's tables. */

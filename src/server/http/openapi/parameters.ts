@@ -109,7 +109,7 @@ function taskSchemas(): Record<string, Schema> {
     task: text('For example backup, restore, export, import, fork, diff, check or read.'),
     to: { description: 'The later time of a diff.' },
     url: text('The cluster of a push or a pull.'),
-    firstAskedMs: integer('When a backup that begins again was first asked for.'),
+    firstAskedMs: integer('Ignored.'),
   };
 }
 
