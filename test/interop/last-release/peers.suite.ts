@@ -38,6 +38,17 @@ test("its client works on this tree's server", async () => {
   await exercise(db);
 });
 
+test("its client works on this tree's server with users, but only with credentials", async () => {
+  await using server = await current.startServer({
+    auth: { users: [{ name: 'a', password: 'b' }] },
+  });
+  await server.connection.admin.createTable({ name: 't', families: ['f'] });
+  const url = `hbase+rpc://${server.addresses.rpc}`;
+  await expect(last.connect(url)).rejects.toThrow('pass the option credentials');
+  await using db = await last.connect(url, { credentials: { user: 'a', password: 'b' } });
+  await exercise(db);
+});
+
 test("its caller works beside this tree's holder", async () => {
   const { cwd } = await hold(ROOT, 'openShared');
   await using db = await last.openShared(`${cwd}/db`);
