@@ -11,7 +11,8 @@ const auth = {
   users: [{ name: 'flink', password: 'secret' }],
   tokens: [{ name: 'flink', token: 'letmein' }],
 };
-const server = await startServer({ connection, port: 0, http: { api: { auth } } });
+// Apache's HBase connector, with which the tests compare, sends no password.
+const server = await startServer({ connection, port: 0, auth, trustNetwork: true });
 console.log(JSON.stringify(server.addresses));
 
 const latin1 = (bytes) => Buffer.from(bytes).toString('latin1');

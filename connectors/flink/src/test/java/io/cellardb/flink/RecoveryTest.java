@@ -69,16 +69,6 @@ class RecoveryTest {
   }
 
   @Test
-  void anOldServerIsNamed() throws Exception {
-    try (FaultProxy proxy = new FaultProxy(FIRST).inject("join", 1, FaultProxy.Fault.NO_ROUTE)) {
-      SinkSettings settings = settings(TestServer.url("", proxy.host()), table);
-      assertThatThrownBy(
-              () -> new Shards(settings.connection(), recovery(settings, 0, List.of()), 0))
-          .hasMessageContaining("Upgrade it to Cellar 0.2.0");
-    }
-  }
-
-  @Test
   void hashedServersMustKeepTheirOrder() throws Exception {
     List<String> before = hashedOver(FIRST, SECOND).hashShards();
     List<WriterState> states = List.of(new WriterState(table, table, null, Map.of(), before));

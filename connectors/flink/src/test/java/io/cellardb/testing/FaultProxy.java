@@ -10,7 +10,6 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -37,9 +36,7 @@ public final class FaultProxy implements AutoCloseable {
     LOSE_ANSWER,
     /** The server runs the request, but the client gets a refusal that it does not retry. */
     FAIL_AFTER,
-    FAIL_BEFORE,
-    /** The response of a release that lacks the route. */
-    NO_ROUTE
+    FAIL_BEFORE
   }
 
   public FaultProxy(TestServer target) throws IOException {
@@ -87,12 +84,6 @@ public final class FaultProxy implements AutoCloseable {
       }
       if (down || fault == Fault.FAIL_BEFORE) {
         exchange.sendResponseHeaders(down ? 503 : 403, -1);
-        return;
-      }
-      if (fault == Fault.NO_ROUTE) {
-        byte[] body = "{\"error\":\"NotFound\"}".getBytes(StandardCharsets.UTF_8);
-        exchange.sendResponseHeaders(404, body.length);
-        exchange.getResponseBody().write(body);
         return;
       }
       HttpResponse<byte[]> answer = forward(exchange);

@@ -244,7 +244,7 @@ class SourceFailureTest {
   private void forgetHistory() {
     store.run(
         "await db.admin.flush(); await db.admin.compact('%s', { major: true });"
-            + " await db.server.background.history.run()",
+            + " await db.engine.background.history.run()",
         table);
   }
 

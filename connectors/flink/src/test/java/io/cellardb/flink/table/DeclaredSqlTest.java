@@ -62,7 +62,8 @@ class DeclaredSqlTest {
     assertThat(run("return t.get('a')"))
         .isEqualTo("{\"id\":1,\"owner\":\"null\",\"doc\":null,\"tags\":{}}");
     assertThat(run("return (await t.raw.get('a')).value('d:other').length")).isEqualTo("0");
-    assertThat(run("return t.index('byOwner').count()")).isEqualTo("0");
+    // The record has the index's first field, so it keeps one entry.
+    assertThat(run("return t.index('byOwner').count()")).isEqualTo("1");
   }
 
   @Test
