@@ -3,7 +3,7 @@
  * send. The readers of one parameter return undefined if it is absent, and throw BAD_REQUEST.
  */
 import type { FastifyRequest } from 'fastify';
-import { TransactionException, closest, isJsonObject } from '../../../base/model/index.ts';
+import { TransactionException, isJsonObject } from '../../../base/model/index.ts';
 import type { TransactionName } from '../../../base/model/index.ts';
 import { decodeWhole, parseExactJson } from '../../../base/text/index.ts';
 import { readWholeBody } from '../body_reader.ts';
@@ -105,8 +105,8 @@ export function refuseUnknown(given: object, known: readonly string[], place: st
     .find((name) => !known.includes(name))
     ?.slice(0, 60);
   if (unknown === undefined) return;
-  const hint = closest(unknown, known);
-  const remedy = hint === null ? `it takes ${known.join(', ') || 'none'}` : `did you mean ${hint}?`;
+  // A similar name may mean something else, as `ts` does for `ttl`, so none is suggested.
+  const remedy = `it takes ${known.join(', ') || 'none'}`;
   throw badRequest(`unknown parameter '${unknown}' in ${place}: ${remedy}`);
 }
 

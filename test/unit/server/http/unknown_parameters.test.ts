@@ -34,13 +34,13 @@ test.each(['/health', '/live', '/metrics'])('%s ignores one', async (path) => {
 });
 
 test.each([
-  ['GET /api/tables/t/rows?asof=5', undefined, 'did you mean as_of?'],
+  ['GET /api/tables/t/rows?asof=5', undefined, 'as_of'],
   ['GET /api/tables/t/regions?zzz=1', undefined, 'it takes encoding'],
   ['POST /api/tso?count=5', undefined, "send 'count' in the JSON body"],
-  ['POST /api/transaction/commit', { label: 'a', one_phse: true }, 'one_phase?'],
+  ['POST /api/transaction/commit', { label: 'a', one_phse: true }, 'one_phase'],
   ['POST /api/transaction/prepare', { label: 'a', expect: { row: 1 } }, "'row' in 'expect'"],
   ['POST /api/transaction/rollback', { items: [{ label: 'a' }, { lable: 'b' }] }, 'in an item'],
-  ['POST /api/admin/tasks', { task: 'export', table: 't', out: '/out' }, 'did you mean tables?'],
+  ['POST /api/admin/tasks', { task: 'export', table: 't', out: '/out' }, 'tables'],
 ])('%s with %j changes nothing, and names the remedy', async (route, body, text) => {
   const send = await start();
   await send('POST /api/transaction/begin', { label: 'a' });
