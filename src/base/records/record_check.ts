@@ -7,8 +7,10 @@ import { IllegalArgumentException, codecs, columnName, familyOfName } from '../m
 import { fieldTypeIn, fitsType, mapsOfFamily, shownTypeOf, sizeOfType } from '../model/index.ts';
 import { splitColumn, toValueBytes } from '../model/index.ts';
 import type { Cell, CellInput, DeleteSpec, FieldType, PortableTable } from '../model/index.ts';
-import type { SavedTypes, ValueType } from '../model/index.ts';
+import type { MutationOptions, SavedTypes, ValueType } from '../model/index.ts';
+import { erasingTtl } from '../mutation/index.ts';
 import { columnOfSavedName } from './record_presence.ts';
+import { checkTypedTs, checkTypedTtl } from './typed_times.ts';
 
 type CellName = Pick<CellInput, 'family' | 'qualifier'>;
 
@@ -71,6 +73,37 @@ export class RecordCheck {
     );
   }
 
+  /**
+   * Throws IllegalArgumentException if a put of a declared field has a `ts` or a `ttl` that a typed
+   * table would refuse. `table` is a connection's own, which knows its clock.
+   */
+  checkTimes(table: PortableTable, cells: readonly CellName[], options: MutationOptions): void {
+    const fields = this.#declaredOf(cells);
+    if (fields.length > 0) checkTypedTs(table, options);
+    if (options.ttl === undefined) return;
+    const isGiven = (field: string): boolean => fields.some(({ name }) => name === field);
+    for (const { needs } of fields.filter((one) => one.isRequired && this.#expiresAlone(one)))
+      checkTypedTtl(needs, isGiven);
+  }
+
+  /** Returns the options of a put, so that no overwritten value of a field outlasts its `ttl`. */
+  putOptions(cells: readonly CellName[], options: MutationOptions): MutationOptions {
+    const { ttl } = options;
+    if (ttl === undefined || !this.#declaredOf(cells).some((one) => this.#expiresAlone(one)))
+      return options;
+    return { ...options, ttl: erasingTtl(ttl) };
+  }
+
+  #declaredOf(cells: readonly CellName[]): CheckedColumn[] {
+    if (!this.#saved.isDeclared) return [];
+    return cells.map((cell) => this.columnOf(cell)).filter(({ type }) => type !== undefined);
+  }
+
+  #expiresAlone({ name }: CheckedColumn): boolean {
+    const { expiry } = this.#saved;
+    return expiry === null || ownerOf(this.#saved, name) !== expiry.family;
+  }
+
   /** Returns the fields that the declarations of these cells require, and that the cells lack. */
   missingFields(cells: readonly CellName[]): string[] {
     const columns = cells.map((cell) => this.columnOf(cell));
@@ -90,8 +123,8 @@ export class RecordCheck {
   }
 
   /**
-   * Throws IllegalArgumentException if a delete names a required field, or would take one from a
-   * record of which other fields stay.
+   * Throws IllegalArgumentException if a delete names a required field, would take one from a
+   * record of which other fields stay, or would hide later writes of a declared field.
    */
   async checkDelete(table: PortableTable, row: Uint8Array, spec: DeleteSpec): Promise<void> {
     const { families = [], columns = [], versions = [], ts } = spec;
@@ -99,6 +132,14 @@ export class RecordCheck {
     const needed = named.find(({ isRequired }) => isRequired);
     if (needed !== undefined) throw removesField(needed.name);
     const isOfRow = families.length + named.length === 0;
+    const { fields, maps, isDeclared } = this.#saved;
+    const declared = [...maps.keys(), ...[...fields.keys()].map(familyOfName)];
+    // The delete of one version hides no other, and is the way to remove a cell that is ahead.
+    const hidesField =
+      isOfRow ||
+      families.some((family) => declared.includes(family)) ||
+      this.#declaredOf(columns.map((one) => splitColumn(one))).length > 0;
+    if (isDeclared && hidesField) checkTypedTs(table, spec);
     const mayCut = isOfRow ? ts !== undefined : families.length > 0;
     if (!mayCut || this.#saved.required.size === 0) return;
     const isDeleted = (cell: Cell): boolean =>

@@ -22,6 +22,7 @@ import { DELETE_LISTS, erasingTtl } from '../mutation/index.ts';
 import { setEntry } from './record_reads.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { FieldPart, RecordSchema } from './record_schema.ts';
+import { checkTypedTtl } from './typed_times.ts';
 import { isPlain } from './value_filters.ts';
 
 const UPDATE_NAMES: ReadonlySet<string> = new Set(['remove', 'ttl', 'durability', 'nonce']);
@@ -192,14 +193,10 @@ export class RecordWrites {
     throw new IllegalArgumentException('An update needs a value, or a field to remove');
   }
 
-  /** A required field that expired alone would end its record. */
   #checkExpiry(record: object, options: MutationOptions | undefined): void {
     if (options?.ttl === undefined || this.#expiry !== null) return;
-    const given = this.#schema.required.filter(({ name }) => isGiven(record, name));
-    if (given.length === 0 || given.length === this.#schema.required.length) return;
-    throw new IllegalArgumentException(
-      `Cannot give ${given[0]!.name} a ttl of its own: the required fields expire together, so write them all`,
-    );
+    const required = this.#schema.required.map(({ name }) => name);
+    checkTypedTtl(required, (name) => isGiven(record, name));
   }
 
   /**

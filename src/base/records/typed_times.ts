@@ -1,4 +1,4 @@
-/** The timestamp of a typed write. One ahead of the clock would outlast the record's later writes. */
+/** The `ts` and the `ttl` of a typed write, which could each part a value from its record. */
 import { LATEST } from '../cell/index.ts';
 import { PARTS, partsOf } from '../front/transaction_table.ts';
 import { IllegalArgumentException, toTimestamp } from '../model/index.ts';
@@ -20,5 +20,20 @@ export function checkTypedTs(
   if (nowMs === undefined || ts === LATEST || ts <= nowMs + AHEAD_MS_MAX) return;
   throw new IllegalArgumentException(
     `The ts ${ts} is ahead of the clock by ${Math.round(Number(ts) - nowMs)} ms, so later writes of the record would be lost: omit ts, and keep that time in a field`,
+  );
+}
+
+/**
+ * Throws IllegalArgumentException if a write with a `ttl` gives only some of the required fields. One
+ * that expired alone would end its record.
+ */
+export function checkTypedTtl(
+  required: readonly string[],
+  isGiven: (field: string) => boolean,
+): void {
+  const given = required.filter(isGiven);
+  if (given.length === 0 || given.length === required.length) return;
+  throw new IllegalArgumentException(
+    `Cannot give ${given[0]!} a ttl of its own: the required fields expire together, so write them all`,
   );
 }

@@ -99,10 +99,11 @@ function addPut(program: Command, context: CliContext): void {
           const types = await TableTypes.read(context, store, table, { row });
           const key = types.row(row);
           const cells = pairs.map((pair) => types.cell(key, ...pair));
-          await types.check.checkRequired(store.table(table), key, cells);
-          const options = writeOptionsOf(flags);
+          const [{ check }, options] = [types, writeOptionsOf(flags)];
+          check.checkTimes(store.table(table), cells, options);
+          await check.checkRequired(store.table(table), key, cells);
           const records = await types.writable(store, table);
-          const tso = await records.put(key, cells, options);
+          const tso = await records.put(key, cells, check.putOptions(cells, options));
           const what = cells.length === 1 ? '1 cell' : `${cells.length} cells`;
           printer.either({ table, row, cells: cells.length, tso }, `Put ${what} of row ${row}`);
         });

@@ -1,6 +1,6 @@
 /** The input of a load: opens it for a pass in the form that fits, and checks it before the load. */
-import { hasCodecs } from '../../base/model/index.ts';
-import { RecordCheck, checkKey, lacksFields } from '../../base/records/index.ts';
+import { IllegalArgumentException, hasCodecs } from '../../base/model/index.ts';
+import { RecordCheck, checkKey } from '../../base/records/index.ts';
 import { TextReader, UnreadableFileException } from '../../base/text/index.ts';
 import type { CliIo } from '../runtime/context.ts';
 import { escapeControls } from '../runtime/output.ts';
@@ -114,7 +114,7 @@ export class LoadFile {
 /** Yields the lines, with a fault for each that the table's saved codecs could not decode, or that is no record. */
 async function* checkRecords(
   plan: LoadPlan,
-  { saved }: LoadContext,
+  { saved, table }: LoadContext,
   { typed = false }: FileFlags,
 ): AsyncGenerator<LoadLine[]> {
   const remedy = typed ? '' : "; --typed converts a file to the table's types";
@@ -137,9 +137,14 @@ async function* checkRecords(
         if (typeof value === 'string' || typeof value === 'object') check.checkValue(rule, value);
       }
       if (hasField && !put.hasValidKey) checkKey(put.row, saved, remedy);
+      if (put.options !== undefined) check.checkTimes(table, listCells(put), put.options);
       if (found.length === saved.required.size || plan.hasCellLines?.() === true) return;
       const missing = check.missingFields(listCells(put));
-      if (missing.length > 0) throw lacksFields(missing);
+      if (missing.length === 0) return;
+      throw new IllegalArgumentException(
+        `the line lacks the required field ${missing.join(' and ')}: give all required fields ` +
+          'in each line, or change some fields of a stored row with cellar put',
+      );
     };
     yield lines.map((one) => checkLine(one, requireRecord));
   }

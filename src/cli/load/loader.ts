@@ -1,8 +1,9 @@
 /** Writes the lines of a file to a table in batches. Bad lines are reported and left out. */
 import { DoNotRetryIOException } from '../../base/model/index.ts';
-import type { Operation, PortableTable } from '../../base/model/index.ts';
+import type { Operation, PortableTable, SavedTypes } from '../../base/model/index.ts';
+import { RecordCheck } from '../../base/records/index.ts';
 import { lacksSpace, withKept } from '../../core/engine/index.ts';
-import { countCells, estimateSize, valuesMaker, type LinePut } from './line_put.ts';
+import { countCells, estimateSize, listCells, valuesMaker, type LinePut } from './line_put.ts';
 import { isOfOneLine, type LoadLine } from './plan.ts';
 import { ALL_OUTCOMES } from '../../base/model/conveniences.ts';
 
@@ -24,17 +25,24 @@ export interface LineWriter {
 }
 
 /** Returns the writer that sends its puts with `Table#batch`. */
-export function batchWriter(table: PortableTable): LineWriter {
+export function batchWriter(table: PortableTable, saved: SavedTypes): LineWriter {
   const valuesOf = valuesMaker();
   const operations: Operation[] = [];
+  let check = new RecordCheck(saved);
   return {
-    add: (put) =>
-      void operations.push({ put: put.row, values: valuesOf(put), options: put.options }),
-    write: () =>
-      table.batch(operations.splice(0), ALL_OUTCOMES).catch((error: unknown) => {
+    add(put) {
+      // Lines with timestamps are versions, and the check of a file assumes that none erases another.
+      const mayErase = put.options?.ttl !== undefined && put.options.ts === undefined;
+      const options = mayErase ? check.putOptions(listCells(put), put.options) : put.options;
+      operations.push({ put: put.row, values: valuesOf(put), options });
+    },
+    write() {
+      check = new RecordCheck(saved);
+      return table.batch(operations.splice(0), ALL_OUTCOMES).catch((error: unknown) => {
         if (!lacksSpace(error)) throw error;
         return [{ ok: false, error }];
-      }),
+      });
+    },
   };
 }
 

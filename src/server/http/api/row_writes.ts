@@ -27,19 +27,21 @@ export function addRowWriteRoutes(router: Router, { connection }: ApiDependencie
       hidden.push(`${family}:${byteTextOf(body).write(qualifier)}`);
     };
     const [row, cells, isEdit] = [rowOf(body), cellsOf(body), flagOf(body, 'edit')];
-    const [table, check] = await open(tableNameOf(request), isEdit);
+    const [name, options] = [tableNameOf(request), timestampOf(body)];
+    const [table, check] = await open(name, isEdit);
     check.checkValues(row, cells);
+    check.checkTimes(connection.table(name), cells, options);
     // An edit creates no row, and may add the fields that one lacks one by one.
     if (!isEdit) await check.checkRequired(table, row, cells);
-    const tso = await table.put(row, cells, { ...timestampOf(body), onHidden });
+    const tso = await table.put(row, cells, { ...options, onHidden });
     if (tso === null)
       throw new RecordNotFoundException('Cannot edit the record: it has expired, or was deleted');
     return { tso: String(tso), hidden };
   });
   router.addJson('POST /api/tables/:table/delete', async (body, request) => {
-    const [row, spec] = [rowOf(body), deleteOf(body)];
-    const [table, check] = await open(tableNameOf(request));
-    await check.checkDelete(table, row, spec);
+    const [name, row, spec] = [tableNameOf(request), rowOf(body), deleteOf(body)];
+    const [table, check] = await open(name);
+    await check.checkDelete(connection.table(name), row, spec);
     const tso = await table.delete(row, spec);
     return { tso: String(tso) };
   });
