@@ -1,7 +1,7 @@
 /** The packed library in Next, Vite, y-leveldb, express-session, Keyv and test runners. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -280,7 +280,8 @@ test("the example for Keyv passes Keyv's test suite", async () => {
     });`,
   );
   const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'keyv.test.mjs', '--reporter=json'];
-  const report = JSON.parse((await run(process.execPath, vitest)).stdout);
+  await run(process.execPath, [...vitest, '--outputFile=keyv.json']);
+  const report = JSON.parse(readFileSync(path.join(app, 'keyv.json'), 'utf8'));
   expect(report).toMatchObject({ success: true, numFailedTests: 0, numPendingTests: 0 });
   expect(report.numPassedTests).toBeGreaterThan(35);
 });
