@@ -46,7 +46,7 @@ export function planHeader(
   // A program that has put every field in quotes has lost which of the empty ones are values.
   const marksEmpty =
     isScanned && given.skipEmpty !== true && sample.toString('latin1', 0, 4) === 'row,';
-  const flags = isScanned ? { separator: ',', headerLine: 1, ...given } : given;
+  const flags = isScanned ? { separator: ',', headerLine: 1, trim: false, ...given } : given;
   const sampled = detectDialect(sample, reader.name, givenDialect(flags));
   const header = findHeaderRow(sampled, reader.name, flags);
   const names = columnNames(header, reader.name);

@@ -19,7 +19,13 @@ import { countCells, formOf, toStoredBytes } from './line_put.ts';
 import type { LineCell, LineColumn, LinePut, LineValue } from './line_put.ts';
 import type { FileFlags, LoadContext } from './plan.ts';
 import { SeenKeys } from './seen_keys.ts';
-import { TypedFields, isDump, type Encoder, type TypedSource } from './typed_fields.ts';
+import {
+  TypedFields,
+  findAddedName,
+  isDump,
+  type Encoder,
+  type TypedSource,
+} from './typed_fields.ts';
 import { requireSameType, type LoadedTypes } from './types.ts';
 
 /** The fields of a line, by position. */
@@ -81,6 +87,8 @@ export class NamedRows {
   readonly #types = new Map<string, ValueType | undefined>();
   readonly #maps = new Set<string>();
   readonly #seen: SeenKeys;
+  /** Set if it is unclear whether `\xNN` is a byte or text. */
+  readonly #addedName: string | undefined;
   /** As in `LinePut`, for the latest line. */
   #hasValidKey = false;
 
@@ -107,6 +115,7 @@ export class NamedRows {
       tsColumn === undefined
         ? names.find((one) => one === 'HBASE_TS_KEY')
         : find('--ts-column', tsColumn);
+    this.#addedName = key === undefined && !this.hasEscapes ? findAddedName(names) : undefined;
     this.#flags = flags;
     this.#context = context;
     this.#seen = new SeenKeys(context.memoryBytes);
@@ -162,6 +171,11 @@ export class NamedRows {
   /** Returns the put of a line. Throws IllegalArgumentException, saying what is wrong with it. */
   toPut(named: NamedLine, line: number): LinePut {
     const { texts, literals } = named;
+    if (this.#addedName !== undefined && texts.some((text) => /\\x[\dA-F]{2}/.test(text ?? ''))) {
+      throw new IllegalArgumentException(
+        `\\xNN may be a byte or text: if scan wrote the file, name its column ${this.#addedName} as family:qualifier; otherwise give --key row`,
+      );
+    }
     const row = toRow(this.#rowOf(named));
     const ts =
       this.#tsName === undefined

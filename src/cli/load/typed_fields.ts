@@ -46,6 +46,12 @@ const isQualified = (name: string): boolean => /^[^\s:;|]+:(?!\s)/.test(name);
 const isScanHeader = (names: readonly string[]): boolean =>
   names.includes('row') && names.every((name) => name === 'row' || isQualified(name));
 
+/** Returns the first name that keeps these from being those of a dump, if it looks like an added one. */
+export const findAddedName = (names: readonly string[]): string | undefined =>
+  names[0] === 'row' && names.some(isQualified)
+    ? names.slice(1).find((name) => !isQualified(name))
+    : undefined;
+
 const isTypedKey = (name: string = ''): boolean => name.toLowerCase() === TYPED_KEY;
 
 /**

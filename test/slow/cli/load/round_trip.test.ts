@@ -165,3 +165,22 @@ test('a dump whose fields were all put in quotes gets no empty cells', async () 
   await cli.run(words('load t - --create'), { stdin: '"row","f:a","f:b"\n"r","\\x40a",""\n' });
   expect(await cellsOf(cli, 't')).toEqual(['72 f:61 4061']);
 });
+
+test('a dump whose optional quotes were dropped keeps its spaces', async () => {
+  const cli = new CliHarness(open);
+  await cli.run(words('load t - --create'), { stdin: 'row,f:a\n b,x \n' });
+  expect(await cellsOf(cli, 't')).toEqual(['2062 f:61 7820']);
+});
+
+test.for(['row,f:a,note\nr,\\x40,x\n', '{"row":"r","f:a":"\\\\x40","note":"x"}\n'])(
+  'the escapes of %j are refused, because a column may have been added to a dump',
+  async (stdin) => {
+    const cli = new CliHarness(open);
+    const load = (flags) => cli.run(words(`load t - --create${flags}`), { stdin });
+    const { status, stderr } = await load('');
+    expect(status).toBe(1);
+    expect(stderr).toContain('name its column note as family:qualifier; otherwise give --key row');
+    expect((await load(' --key row')).status).toBe(0);
+    expect(await cellsOf(cli, 't')).toContain('72 f:61 5c783430');
+  },
+);
