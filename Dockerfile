@@ -17,7 +17,7 @@ COPY --from=build /build/node_modules node_modules
 COPY --from=build /build/dist dist
 COPY --from=build /build/data data
 COPY --from=build /build/scripts/health_check.mjs scripts/
-RUN mkdir /data && chown 1000:1000 /data
+RUN mkdir -m 750 /data && chown 1000:1000 /data
 # The user node, by number, so that Kubernetes can verify runAsNonRoot.
 USER 1000
 VOLUME /data

@@ -89,7 +89,9 @@ test('it runs without rights, over a folder that is its own, and one port is nam
   const user = one('USER');
   expect(user).toBe('1000');
   const volume = one('VOLUME');
-  expect(all(image, 'RUN').join('\n')).toContain(`chown ${user}:${user} ${volume}`);
+  expect(all(image, 'RUN').join('\n')).toContain(
+    `mkdir -m 750 ${volume} && chown ${user}:${user} ${volume}`,
+  );
   const names = image.map(({ name }) => name);
   expect(names.indexOf('USER')).toBeGreaterThan(names.lastIndexOf('RUN'));
   expect(entry[entry.indexOf('serve') + 1]).toBe(volume);
