@@ -15,6 +15,9 @@ import { isError } from '../realms.ts';
 /** Linux's file systems report corrupt metadata by EUCLEAN, which `os.constants` lacks. */
 const LINUX_ERRNOS = process.platform === 'linux' ? { EUCLEAN: 117 } : {};
 
+const CLOSED_FOLDER =
+  "this user may not read a folder on that path: run as the folder's owner, or have the owner grant access";
+
 /** Returns the system's name of an error, such as `ENOENT`; empty if it is not a system error. */
 export function systemCode(error: unknown): string {
   if (!isError(error)) return '';
@@ -70,8 +73,14 @@ export function toIoException(
       return new DiskFullException(`${message}; ${describeFullDisk(written)}`, path, options);
     case 'EXDEV':
       return new CrossDeviceException(message, path, options);
-    case 'EROFS':
     case 'EACCES':
+      // A stat needs no right to the file itself, so a folder on its path has refused.
+      return new ReadOnlyException(
+        doing === 'stat' ? `${message}; ${CLOSED_FOLDER}` : message,
+        path,
+        options,
+      );
+    case 'EROFS':
     case 'EPERM':
       return new ReadOnlyException(message, path, options);
     case 'EIO':

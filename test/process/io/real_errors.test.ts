@@ -86,3 +86,8 @@ test('chance and clock of the machine', () => {
   expect(Number.isInteger(env.clock.nowMs())).toBe(true);
   expect(env.clock.monotonicMs()).toBeLessThanOrEqual(env.clock.monotonicMs());
 });
+
+test('a refused stat blames a folder', () => {
+  const cause = Object.assign(new Error('EACCES: text'), { code: 'EACCES' });
+  expect(toIoException(cause, 'stat', '/data/f').message).toContain('may not read a folder');
+});
