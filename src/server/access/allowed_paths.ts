@@ -168,7 +168,7 @@ export class AllowedPaths {
     }
     const what = path === named ? 'it is not' : `it refers to ${path}, which does not lead`;
     throw new AccessDeniedException(
-      `cannot use ${named}: ${what} inside a folder that the server allows. Start the server with --allow-path DIR (in startServer: allowedPaths), or run the command on its machine with --data`,
+      `cannot use ${named}: ${what} inside a folder that the server allows. Start the server with --allow-path DIR (in startServer: allowedPaths), or run the command on its machine with --data. That command must be of the server's release`,
     );
   }
 

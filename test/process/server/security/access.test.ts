@@ -316,7 +316,7 @@ test.each([[[]], [['--allow-path', `${dir}/exchange`]]])(
       'fork forked',
     ]) {
       const refused = await runCommand(home, `${line} --server http://${address}`);
-      expect(refused.stderr, line).toContain('--allow-path');
+      expect(refused.stderr, line).toMatch(/--allow-path.*--data.*the server's release/);
       expect(await run(`${line} --data db`), line).toBe(0);
     }
     const secret = `${home}/db/tmp/server.json`;
