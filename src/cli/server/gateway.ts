@@ -1,9 +1,10 @@
 /** `cellar gateway URL`: Thrift and REST in front of Apache HBase or a Cellar server. */
 import { Option, type Command } from 'commander';
+import type { ConnectOptions } from '../../protocol/client/index.ts';
 import { GATEWAYS, HTTP_HOST, checkGuards, startGateways } from '../../server/index.ts';
 import { parseCount } from '../options/arguments.ts';
 import { readConfig } from './config_file.ts';
-import { addConnectOptions, connectTo } from '../targets/connect_options.ts';
+import { addConnectOptions, connectOptionsOf, connectTo } from '../targets/connect_options.ts';
 import type { ConnectFlags } from '../targets/connect_options.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
@@ -25,6 +26,7 @@ import { onHangup } from '../runtime/hangup.ts';
 const HELP = `
 Name the ports of the gateways that you want. If you name none, all listen on their usual ports.
 The connection options are for the cluster; --listen-tls-… are for the gateways' own ports.
+A gateway that logs in to its cluster needs users (--config), --listen-tls-client-ca or --trust-network.
 Ctrl-C (or SIGTERM, SIGHUP) lets running calls finish and exits with status 0. With --json, one line on
 standard output says that connections are accepted: ready, thrift, thrift2, rest, pid.
 
@@ -72,6 +74,11 @@ function withDefaultPorts(flags: GatewayFlags, config: GatewayConfig): GatewayFl
   return { ...flags, ...Object.fromEntries(usual) };
 }
 
+/** Returns whether the options prove an identity. A user's name alone, as HBase takes it, does not. */
+const hasLogin = ({ credentials, tls, kerberos }: ConnectOptions): boolean =>
+  Boolean(credentials?.password || credentials?.token || kerberos) ||
+  (typeof tls === 'object' && tls.cert !== undefined);
+
 async function serve(url: string, flags: Flags, context: CliContext): Promise<void> {
   const { io } = context;
   const config = await readConfig({
@@ -88,7 +95,8 @@ async function serve(url: string, flags: Flags, context: CliContext): Promise<vo
     port: gateways[name]!.port!,
     isThrift: !isHttp,
   }));
-  const guards = { auth: config.api.auth, tls, trustNetwork: flags.trustNetwork };
+  const lendsLogin = hasLogin(await connectOptionsOf(flags, io));
+  const guards = { auth: config.api.auth, tls, trustNetwork: flags.trustNetwork, lendsLogin };
   await checkGuards(guards, listeners, 'listen-');
   const logger = createLogger(flags.logLevel, (line) => io.stderr.write(line));
   await using connection = await connectTo(url, flags, io);

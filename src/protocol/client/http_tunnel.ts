@@ -15,7 +15,7 @@ import {
 import { addressOf } from './options.ts';
 import type { Address, ConnectOptions } from './options.ts';
 import { openSocket, readExactly } from './rpc/stream.ts';
-import { authorizationOf } from './txn/api_client.ts';
+import { ApiException, authorizationOf } from './txn/api_client.ts';
 
 const HEAD_LENGTH_MAX = 8192;
 
@@ -41,9 +41,13 @@ export function connectOverHttp(url: string, options: ConnectOptions): Promise<R
     if (status === 200) return socket;
     socket.destroy();
     if (status === 401 || status === 403) {
-      const unknown = credentialsRefusal(authorization);
-      const cause = status === 401 ? unknown : 'this user or token is not one';
-      throw new AuthenticationException(`${url} needs an administrator: ${cause}`);
+      const cause =
+        status === 401
+          ? new ApiException('UNAUTHORIZED', credentialsRefusal(authorization), status, false)
+          : new ApiException('FORBIDDEN', 'this user or token is not one', status, false);
+      throw new AuthenticationException(`${url} needs an administrator: ${cause.message}`, {
+        cause,
+      });
     }
     if (status === 503) throw new ConnectionException(`${url} is not ready yet: try again`);
     if (status === 501) {

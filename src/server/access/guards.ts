@@ -1,10 +1,12 @@
 /**
  * The rules for who may use a listener. A server with users or tokens serves no data without a
- * password, a token or a client certificate. Beyond the loopback, a server needs one of these guards.
- * `trustNetwork` lifts both rules, because HBase's clients cannot send a password.
+ * password, a token or a client certificate. Beyond the loopback, a server needs one of these guards,
+ * and a gateway that logs in to its cluster needs one anywhere.
+ * `trustNetwork` lifts these rules, because HBase's clients cannot send a password.
  */
 import { lookup } from 'node:dns/promises';
 import { IllegalArgumentException, booleanOf, requireText } from '../../base/model/index.ts';
+import { admitHBaseClients } from '../../protocol/wire/extension/index.ts';
 import { bindException } from '../errors.ts';
 import { Authenticator } from './auth.ts';
 import type { ApiAuth } from './auth.ts';
@@ -17,16 +19,14 @@ export interface Guards {
   readonly auth?: ApiAuth | undefined;
   readonly tls?: TlsOptions | undefined;
   readonly trustNetwork?: boolean | undefined;
+  /** The listeners serve a cluster's data under this process's own login. */
+  readonly lendsLogin?: boolean;
 }
 
 /** An address that is about to be opened. */
 export interface PlannedListener extends HostPort {
   readonly isThrift?: boolean;
 }
-
-/** Returns the two ways to admit HBase's clients. `prefix` is that of the command's TLS flags. */
-export const admitHBaseClients = (prefix: string = ''): string =>
-  `require client certificates (--${prefix}tls-client-ca), or add --trust-network (in startServer: trustNetwork) to admit everyone who can connect`;
 
 const hasUsers = ({ auth }: Guards): boolean => !new Authenticator(auth).isOpen;
 
@@ -60,7 +60,13 @@ export async function checkGuards(
         `cannot serve Thrift beside users or tokens, because it has no passwords: open only the other ports, ${remedy}`,
       );
     }
-    if (admitsWithoutPassword(guards) || hasUsers(guards) || (await isLocal(listener))) continue;
+    if (admitsWithoutPassword(guards) || hasUsers(guards)) continue;
+    if (guards.lendsLogin === true) {
+      throw new IllegalArgumentException(
+        `cannot serve without a guard, because everyone who can connect would use the gateway's login to its cluster: configure users or tokens (--config) and open only --rest-port, ${remedy}`,
+      );
+    }
+    if (await isLocal(listener)) continue;
     throw new IllegalArgumentException(
       `cannot listen on ${host} without a guard, because other machines would have full access: configure users or tokens (--config), ${remedy}`,
     );

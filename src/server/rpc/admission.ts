@@ -1,9 +1,12 @@
 /** Admits the RPC connections of a server whose users and tokens are its only guard. */
 import type { Logger } from '../../core/engine/index.ts';
-import { EXTENSION_SERVICE } from '../../protocol/wire/extension/index.ts';
+import {
+  EXTENSION_SERVICE,
+  admitHBaseClients,
+  credentialsRefusal,
+} from '../../protocol/wire/extension/index.ts';
 import { Authenticator } from '../access/auth.ts';
 import type { ApiAuth } from '../access/auth.ts';
-import { admitHBaseClients } from '../access/guards.ts';
 import { AccessDeniedException } from '../errors.ts';
 import type { Admit } from './context.ts';
 import type { RpcService } from './service.ts';
@@ -11,12 +14,7 @@ import type { RpcService } from './service.ts';
 /** The registry only says where the server is, and CellarService checks each of its calls. */
 const SELF_GUARDED: ReadonlySet<string> = new Set(['ClientMetaService', EXTENSION_SERVICE]);
 
-const REFUSAL = `this server needs a right password or token, and HBase's clients, push and pull cannot send one. To admit them, let the server ${admitHBaseClients()}`;
-
-/** HBase's clients do not retry this exception, as they would a closed connection. */
-function refuse(): never {
-  throw new AccessDeniedException(REFUSAL);
-}
+const NO_LOGIN = `this server needs a password or token, and HBase's clients, push and pull cannot send one. To admit them, let the server ${admitHBaseClients()}`;
 
 /** Returns the check of RPC connections under which every call fails without credentials. */
 export function admitByPassword(auth: ApiAuth, logger: Logger): Admit {
@@ -24,7 +22,15 @@ export function admitByPassword(auth: ApiAuth, logger: Logger): Admit {
   return async (service, authorization): Promise<RpcService> => {
     const { name, methods } = service;
     if (SELF_GUARDED.has(name) || (await authenticator.authenticate(authorization))) return service;
-    logger.warn({ service: name }, `refused a client: ${REFUSAL}`);
+    const reason =
+      authorization === undefined
+        ? NO_LOGIN
+        : `${credentialsRefusal(authorization)}: change the option credentials of connect`;
+    logger.warn({ service: name }, `refused a client: ${reason}`);
+    // HBase's clients do not retry this exception, as they would a closed connection.
+    const refuse = (): never => {
+      throw new AccessDeniedException(reason);
+    };
     return { name, methods: new Map(Array.from(methods.keys(), (method) => [method, refuse])) };
   };
 }

@@ -1,12 +1,13 @@
 /** The connection that a push or a pull has to its cluster. */
 import { InterruptedIOException } from '../work/index.ts';
 import type { Work } from '../work/index.ts';
-import { connect } from '../../protocol/client/index.ts';
+import { AuthenticationException, connect } from '../../protocol/client/index.ts';
 import type {
   ClusterConnection,
   ConnectOptions,
   RemoteConnection,
 } from '../../protocol/client/index.ts';
+import { admitHBaseClients, credentialsRefusal } from '../../protocol/wire/extension/index.ts';
 import { MigrationException } from './errors.ts';
 import type { LocalStore } from './local_store.ts';
 
@@ -39,7 +40,7 @@ export async function withCluster<T>(
   };
   let timer = work.env.timers.after(STOP_CHECK_MS, watch);
   try {
-    await using db = await connect(url, { ...options, signal });
+    await using db = await connectToCluster(url, { ...options, signal });
     if (db.kind === 'cellar' && db.transactions.serverId === engine.manifest.store.serverId) {
       throw new MigrationException(`${url} serves this very store: give the URL of the cluster`);
     }
@@ -50,6 +51,19 @@ export async function withCluster<T>(
   } finally {
     timer.cancel();
   }
+}
+
+/** Connects and throws as `connect` does, but does not ask for a login, which no flag can give. */
+export function connectToCluster(url: string, options: ConnectOptions): Promise<RemoteConnection> {
+  return connect(url, options).catch((error: unknown) => {
+    const lacksLogin =
+      error instanceof AuthenticationException &&
+      error.message.includes(credentialsRefusal(undefined));
+    if (!lacksLogin) throw error;
+    throw new AuthenticationException(
+      `${url} needs a password or token, and push and pull cannot send one: let that server ${admitHBaseClients()}`,
+    );
+  });
 }
 
 /** Returns a view of the connection that still works after the command was interrupted. */

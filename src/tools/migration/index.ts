@@ -10,6 +10,7 @@
  * older than the initial copy. Commits do not store cluster ids. Replication loops are prevented by
  * skipping entries with the server's own id, and by refusing to push a followed table.
  */
+export { connectToCluster } from './cluster_link.ts';
 export type { ClusterOptions } from './cluster_link.ts';
 export { MigrationException } from './errors.ts';
 export { cancelPush, pushStatus, pushStore } from './push.ts';

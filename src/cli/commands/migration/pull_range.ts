@@ -3,7 +3,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { fromStringBinary } from '../../../base/cell/index.ts';
 import type { KeyRole } from '../../../base/model/index.ts';
 import { StoreException } from '../../../io/index.ts';
-import { connect } from '../../../protocol/client/index.ts';
+import { AuthenticationException } from '../../../protocol/client/index.ts';
+import { connectToCluster } from '../../../tools/migration/index.ts';
 import { UsageError, type CliContext } from '../../runtime/context.ts';
 import { TableTypes, isInBrackets } from '../../targets/table_types.ts';
 import type { CopyOptions } from './options.ts';
@@ -40,7 +41,10 @@ export async function rangeOf(
   if (!hasParts && flags.prefix === undefined) return bytes;
   const ranges: Range[] = [];
   try {
-    await using cluster = await connect(url, { timeoutMs: TYPES_TIMEOUT_MS, ...connection });
+    await using cluster = await connectToCluster(url, {
+      timeoutMs: TYPES_TIMEOUT_MS,
+      ...connection,
+    });
     const readIn = async (table: string, text: string, role: KeyRole): Promise<Uint8Array | null> =>
       role === 'prefix' && !text.startsWith('[')
         ? (await TableTypes.read(context, cluster, table, { prefix: text })).row(text, role)
@@ -50,6 +54,7 @@ export async function rangeOf(
   } catch (error) {
     if (!(error instanceof StoreException)) throw error;
     if (!hasParts) return bytes;
+    if (error instanceof AuthenticationException) throw error;
     error.message += `; a bound in brackets needs the cluster's types, so without them write its bytes as \\xNN`;
     throw error;
   }
