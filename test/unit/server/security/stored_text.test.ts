@@ -38,7 +38,7 @@ test.each(['f', '=f'])('CSV of family %s has no formula, and imports whole', asy
   }
   const out = `${dir}/${family}`;
   const manifest = await db.backups.export(['t'], out, { format: 'csv' });
-  expect(manifest.version).toBe(3);
+  expect(manifest.version).toBe(4);
   const csv = readFileSync(`${out}/${manifest.tables[0]!.files[0]!.path}`, 'utf8');
   const signed = csv.split(/[,;\n]/).filter((field) => /^[ "]*[=+\-@]/.test(field));
   expect(new Set(signed)).toEqual(
