@@ -99,6 +99,21 @@ test('a new chain is refused with status 1, and --replace takes it', async () =>
   ).toBe(2);
 });
 
+test.each([
+  ['--rename orders=a --rename orders=b', 'orders is given twice'],
+  ['--rename orders=a default:orders=b', 'two new names'],
+  ['--rename orders=a --table b', 'two new names'],
+  ['--rename-family d=a d=b', 'd is given twice'],
+  ['--rename-family nope=x', 'the export has no family nope; it has d'],
+])('import refuses %s', async (flags, message) => {
+  const run = await shop();
+  await run('export orders out');
+  expect(await run(`import out --create ${flags}`)).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining(message),
+  });
+});
+
 test('--timeout takes milliseconds, or a time with a unit', async () => {
   expect(['20000', '20s', '1m30s'].map(parseTimeout)).toEqual([20_000, 20_000, 90_000]);
   const run = await shop();

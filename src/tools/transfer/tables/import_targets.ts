@@ -78,6 +78,16 @@ export function chooseTables(sources: readonly ImportSource[], options: TargetOp
       `the export has tables ${known.join(', ')}: choose the one for ${rename.get('')}, or rename each`,
     );
   }
+  for (const { name } of taken.map(({ table }) => table)) {
+    const names = Object.entries(options.rename ?? {}).flatMap(([from, to]) =>
+      from === '' || canonicalTableName(from) === name ? canonicalTableName(to) : [],
+    );
+    if (new Set(names).size < 2) continue;
+    throw new IllegalArgumentException(
+      `table ${name} has two new names, ${names.join(' and ')}: give one`,
+    );
+  }
+  checkRenamedFamilies(sources, options);
   const chosen = taken.map(({ source, table }) => {
     const target =
       rename.get(table.name ?? '') ?? rename.get('') ?? table.name ?? wanted?.[0] ?? null;
@@ -101,6 +111,22 @@ export function chooseTables(sources: readonly ImportSource[], options: TargetOp
     chains.flatMap((chain) => chain.slice(Math.max(0, chain.findLastIndex(isNew)))),
   );
   return chosen.filter((one) => kept.has(one));
+}
+
+/** Throws IllegalArgumentException if the exports are known to lack a family that is to be renamed. */
+function checkRenamedFamilies(
+  sources: readonly ImportSource[],
+  { renameFamilies = {} }: TargetOptions,
+): void {
+  const schemas = sources.flatMap(({ tables }) => tables.map(({ schema }) => schema));
+  // HBase's exports have no schema, and neither has a table that was left out as disabled.
+  if (schemas.includes(null) || sources.some(({ manifest }) => manifest?.disabled)) return;
+  const known = new Set(schemas.flatMap((schema) => schema!.families.map(({ name }) => name)));
+  const stranger = Object.keys(renameFamilies).find((name) => !known.has(name));
+  if (stranger === undefined || known.size === 0) return;
+  throw new IllegalArgumentException(
+    `the export has no family ${stranger}; it has ${[...known].join(', ')}`,
+  );
 }
 
 /** Returns the table's entry in the manifest of its export. */
