@@ -92,7 +92,13 @@ test('a new chain is refused with status 1, and --replace takes it', async () =>
   for (const month of ['may', 'june']) await run(`export --all ${month} --incremental-or-full`);
   await run('import may --create --data copy');
   expect((await run('import june --data copy')).status).toBe(1);
-  expect((await run('import june --replace --data copy')).status).toBe(0);
+  expect(await run('import june --replace --tables orders --data copy')).toMatchObject({
+    status: 0,
+    stdout: expect.stringMatching(/^orders: emptied, then 3 put/),
+  });
+  const json = async () => (await run('import june --replace --json --data copy')).stdout;
+  expect((await json()).match(/"emptied": ?true/g)).toHaveLength(1);
+  expect(await json()).not.toContain('emptied');
   await run('export orders plain');
   expect(
     (await run('import plain/default/orders --table orders --replace --data copy')).status,

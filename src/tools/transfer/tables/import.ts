@@ -60,7 +60,7 @@ export async function importTables(
   }
   const chosen = chooseTables(sources, options);
   const missing = await missingTables(store, chosen, options);
-  const replaced = findReplaced(store, chosen, missing, options);
+  const replaced = await findReplaced(store, chosen, missing, options);
   const gaps = await findGaps(store, chosen, missing);
   if (options.skipVerify !== true || replaced.length > 0) {
     for (const source of sources) await checkFiles(work, source);
@@ -74,7 +74,7 @@ export async function importTables(
     built: new Map(),
     chosen,
   };
-  const plan = { chosen, missing, warnings, gaps };
+  const plan = { chosen, missing, replaced, warnings, gaps };
   const explain = (error: unknown): Promise<unknown> =>
     explainRefusal(context, plan, error).catch(() => error);
   const refuse = async (error: unknown): Promise<never> => {
@@ -83,7 +83,7 @@ export async function importTables(
   await prepareTargets(context, chosen, missing).catch(refuse);
   for (const target of replaced) await store.admin.truncateTable(target);
   const runs = await writeTables(context, plan).catch(async (error: unknown) => {
-    throw await addKept(context, await explain(error));
+    throw await addKept(context, plan, await explain(error));
   });
   const results = await finishTables(context, plan, runs).catch(refuse);
   if (!(store instanceof EmbeddedConnection) || options.tables !== undefined) return results;
@@ -98,6 +98,8 @@ interface ImportPlan {
   readonly chosen: readonly Chosen[];
   /** The tables to create. */
   readonly missing: ReadonlyMap<string, TableSchema>;
+  /** The tables to empty. */
+  readonly replaced: readonly string[];
   /** Has every source, in order, with the warnings of its check. */
   readonly warnings: ReadonlyMap<ImportSource, readonly string[]>;
   /** The warning of each range of times that does not adjoin what its table has. */
@@ -105,12 +107,12 @@ interface ImportPlan {
 }
 
 /** Returns the tables to empty. Throws as `mustEmpty` does, and IllegalArgumentException. */
-function findReplaced(
+async function findReplaced(
   store: Connection | RemoteConnection,
   chosen: readonly Chosen[],
   missing: ImportPlan['missing'],
   { replace = false }: ImportOptions,
-): string[] {
+): Promise<string[]> {
   const bare = chosen.find(({ source }) => source.manifest === null);
   if (replace && (bare !== undefined || !(store instanceof EmbeddedConnection))) {
     const why =
@@ -123,9 +125,13 @@ function findReplaced(
   }
   if (!(store instanceof EmbeddedConnection)) return [];
   const existing = chosen.filter(({ target }) => !missing.has(target));
-  return [...Map.groupBy(existing, ({ target }) => target)].flatMap(([target, own]) =>
-    mustEmpty(store.engine, chainsOf(own), replace) ? [target] : [],
-  );
+  const replaced: string[] = [];
+  for (const [target, own] of Map.groupBy(existing, (one) => one.target)) {
+    if (await mustEmpty(store.engine, chainsOf(own), replace, () => hasRows(store, target))) {
+      replaced.push(target);
+    }
+  }
+  return replaced;
 }
 
 /**
@@ -175,7 +181,17 @@ function chainImportOf(
 }
 
 /** Returns the error of a write, with what the tables have of the import. */
-async function addKept({ store, chosen }: ImportContext, error: unknown): Promise<unknown> {
+async function addKept(
+  { store }: ImportContext,
+  { chosen, replaced }: ImportPlan,
+  error: unknown,
+): Promise<unknown> {
+  if (replaced.length > 0) {
+    return withKept(
+      error,
+      `The import has emptied ${replaced.join(', ')}, and is incomplete: run it again to add the rest`,
+    );
+  }
   const kept: string[] = [];
   for (const target of new Set(chosen.map((one) => one.target))) {
     // A user of HBase may be allowed to write a table, but not to read it.
@@ -253,7 +269,7 @@ async function writeTables(
 /** Builds the indexes of the written tables, and returns the result of each. */
 async function finishTables(
   context: ImportContext,
-  { missing, warnings, gaps }: ImportPlan,
+  { missing, replaced, warnings, gaps }: ImportPlan,
   runs: readonly ChainRun[],
 ): Promise<ImportedTable[]> {
   const { store, work } = context;
@@ -270,7 +286,13 @@ async function finishTables(
     const late = indexes.get(target);
     const builtIndexes = [...(context.built.get(target) ?? []), ...(late?.builtIndexes ?? [])];
     const built = { ...late, ...(builtIndexes.length > 0 && { builtIndexes }) };
-    results.push({ table: target, ...counts, ...built, ...(all.length > 0 && { warnings: all }) });
+    results.push({
+      table: target,
+      ...(replaced.includes(target) && { emptied: true }),
+      ...counts,
+      ...built,
+      ...(all.length > 0 && { warnings: all }),
+    });
   }
   return results;
 }

@@ -15,17 +15,20 @@ import { DoNotRetryIOException } from '../../../base/model/index.ts';
 import type { RegionServer } from '../../../core/engine/index.ts';
 import { shellWord } from '../../../io/index.ts';
 import { settingsUnder } from '../../../storage/manifest/index.ts';
-import { selectionIn } from '../formats/export_chain.ts';
+import { selectionIn, timeText } from '../formats/export_chain.ts';
 import { tablesKnownTo } from '../formats/export_manifest.ts';
+import { backupStoreId } from '../../backup/chain/origin.ts';
 import { shortDigest } from '../../backup/common/short_digest.ts';
 import type { ImportSource } from '../formats/import_source.ts';
 import {
   beginPosition,
+  isAfter,
+  isKin,
   isPositionIn,
-  lineageOf,
-  listOrigins,
+  listPositions,
   readPosition,
 } from './import_position.ts';
+import type { Position } from './import_position.ts';
 import { exportedOf, type Chosen } from './import_targets.ts';
 
 const PREFIX = 'imported.chain.';
@@ -74,19 +77,20 @@ export function readChainImport(
 
 /**
  * Returns whether a table must be emptied before it gets these chains, because an earlier chain has
- * filled it. Throws DoNotRetryIOException if it must, and `replace` is not set or it has cells of
- * exports from which these do not descend.
+ * filled it. Throws DoNotRetryIOException if it must, has rows, and may not be emptied: `replace` is
+ * not set, it is the exported table itself, or it has later exports or those of an unrelated table.
  */
-export function mustEmpty(
+export async function mustEmpty(
   engine: RegionServer,
   chains: readonly (readonly Chosen[])[],
   replace: boolean,
-): boolean {
+  hasRows: () => Promise<boolean>,
+): Promise<boolean> {
   const { target } = chains[0]![0]!;
-  const origins = listOrigins(engine, target);
+  const positions = listPositions(engine, target);
   // An increment cannot fill the table again.
   const whole = chains.filter(([first]) => exportedOf(first!)?.isIncremental !== true);
-  const lineage = whole.flatMap(([first]) => lineageOf(first!));
+  const isRelated = (position: Position): boolean => whole.some(([one]) => isKin(position, one!));
   const isNew = (chain: readonly Chosen[]): boolean => {
     const first = chain[0]!;
     if (first.source.series === undefined && !replace) return false;
@@ -94,22 +98,50 @@ export function mustEmpty(
     if (mixed === '1') return true;
     if (firstId === first.source.id || isPositionIn(engine, chain)) return false;
     if (firstId !== undefined || readPosition(engine, first) !== null) return true;
-    return origins.some(
-      (one) => lineageOf(first).includes(one) || (replace && !lineage.includes(one)),
-    );
+    return positions.some((one) => isKin(one, first) || (replace && !isRelated(one)));
   };
-  const [first] = whole.find(isNew) ?? [];
-  if (first === undefined) return false;
-  const isOwn = origins.length > 0 && origins.every((one) => lineage.includes(one));
-  if (isOwn && replace) return true;
-  const { dir, series } = first.source;
-  const add =
-    series === undefined ? 'leave out --replace' : `import ${series.pattern} without --replace`;
-  throw new DoNotRetryIOException(
-    isOwn
-      ? `cannot import ${dir}: it begins a new chain, and table ${target} was filled by an earlier one, whose deleted rows would stay. Give --replace to empty the table first`
-      : `cannot import ${dir}: table ${target} was filled by the exports of another store or job, and may be the last copy of a lost store. To give those rows up, run 'cellar truncate ${shellWord(target)}' on the copy and import again. To add the cells to them, ${add}`,
+  const chain = whole.find(isNew);
+  if (chain === undefined) return false;
+  const isSource = whole.some(([first]) => isExportOfTarget(engine, first!));
+  if (isSource && !replace) return false;
+  if (!(await hasRows())) return replace && !isSource;
+
+  const { dir, series } = chain[0]!.source;
+  const refuse = (why: string): never => {
+    throw new DoNotRetryIOException(`cannot import ${dir}: ${why}`);
+  };
+  const truncate = `run 'cellar truncate ${shellWord(target)}' on the copy and import again`;
+  if (isSource) {
+    refuse(
+      `it is an export of this store's own table ${target}, whose later changes would be lost. Import it into another store or table, or leave out --replace to add its cells`,
+    );
+  }
+  if (positions.length === 0 || !positions.every(isRelated)) {
+    const add =
+      series === undefined ? 'leave out --replace' : `import ${series.pattern} without --replace`;
+    refuse(
+      `table ${target} was filled by the exports of another store or job, and may be the last copy of a lost store. To give those rows up, ${truncate}. To add the cells to them, ${add}`,
+    );
+  }
+  const later = positions.find((one) => isAfter(one, chain.at(-1)!));
+  if (later !== undefined) {
+    refuse(
+      `table ${target} has a later export, of ${timeText(later.endMs)}. Import the folder that has the newest chain. To go back to this one, ${truncate}`,
+    );
+  }
+  return (
+    replace ||
+    refuse(
+      `it begins a new chain, and table ${target} was filled by an earlier one, whose deleted rows would stay. Give --replace to empty the table first`,
+    )
   );
+}
+
+/** Returns whether the export was taken from the table into which it is imported. */
+function isExportOfTarget({ manifest }: RegionServer, { source, table, target }: Chosen): boolean {
+  const { storeId, lineId = storeId } = source.manifest ?? {};
+  const isSameStore = storeId === manifest.store.storeId || lineId === backupStoreId(manifest);
+  return isSameStore && table.name === target;
 }
 
 /** Returns a warning for each table that a series has filled and no longer has, by the table's name. */

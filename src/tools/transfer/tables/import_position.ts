@@ -4,18 +4,26 @@
  * and columns.
  *
  *     setting                     value
- *     imported.<origin>.<table>   <table id>:<end in milliseconds>:<end TSO, or nothing>
+ *     imported.<origin>.<table>   <table id>:<end in milliseconds>:<end TSO, or nothing>:<kin>
  *
- * The end is 0 until the first export is whole. A restore writes another value (origin.ts).
+ * The end is 0 until the first export is whole. `kin` is the result of `listKin`, joined by commas;
+ * release 0.9.0 wrote none. A restore writes another value (origin.ts).
  */
 import type { RegionServer } from '../../../core/engine/index.ts';
 import { IMPORTED_PREFIX, digestOrigin } from '../../backup/chain/origin.ts';
 import { settingsUnder } from '../../../storage/manifest/index.ts';
 import { ExportFormatException } from '../../backup/common/errors.ts';
+import { shortDigest } from '../../backup/common/short_digest.ts';
 import { hasGap, rangeOfExport, selectionIn, timeText } from '../formats/export_chain.ts';
 import type { ExportEnd, ExportRange } from '../formats/export_chain.ts';
 import type { ExportManifest } from '../formats/export_manifest.ts';
 import { exportedOf, type Chosen } from './import_targets.ts';
+
+/** Up to when a table has the exports of one origin. */
+export interface Position extends ExportEnd {
+  readonly origin: string;
+  readonly kin: readonly string[];
+}
 
 /** Returns what the table lacks if this export begins after the table's position, or null. */
 export function describeGap(engine: RegionServer, one: Chosen): string | null {
@@ -44,7 +52,7 @@ async function save(
   one: Chosen,
   end: ExportEnd,
 ): Promise<void> {
-  const value = `${catalog.get(one.target).id}:${end.endMs}:${end.endTso ?? ''}`;
+  const value = `${catalog.get(one.target).id}:${end.endMs}:${end.endTso ?? ''}:${listKin(one).join()}`;
   await manifest.saveSetting(IMPORTED_PREFIX + keyOf(one), value);
 }
 
@@ -67,26 +75,31 @@ export function readPosition(engine: RegionServer, one: Chosen): ExportEnd | nul
   return own === null || (whole !== null && reaches(whole, own)) ? whole : own;
 }
 
-/** Returns the origins whose exports have filled the table. */
-export const listOrigins = (engine: RegionServer, target: string): string[] =>
-  [...settingsUnder(engine.manifest, IMPORTED_PREFIX).keys()].flatMap((key) => {
-    const origin = key.split('.', 1)[0]!;
-    return key === `${origin}.${target}` && positionAt(engine, target, key) !== null
-      ? [origin]
-      : [];
-  });
+/** Returns whether the position is later than the end of this export. */
+export function isAfter(position: Position, one: Chosen): boolean {
+  const range = rangeOf(one);
+  return range !== null && !reaches(range, position);
+}
+
+/** Returns the position of each origin whose exports have filled the table. */
+export const listPositions = (engine: RegionServer, target: string): Position[] =>
+  [...settingsUnder(engine.manifest, IMPORTED_PREFIX).keys()].flatMap(
+    (key) => (key === `${key.split('.', 1)[0]}.${target}` && positionAt(engine, target, key)) || [],
+  );
 
 function positionAt(
   { manifest, catalog }: RegionServer,
   target: string,
   key: string,
-): ExportEnd | null {
-  const saved = /^(\d+):(\d+):(\d*)$/.exec(
+): Position | null {
+  const saved = /^(\d+):(\d+):(\d*)(?::(.+))?$/.exec(
     manifest.get('setting', IMPORTED_PREFIX + key)?.value ?? '',
   );
   // A truncation or a drop has removed the imported cells, and changed the id.
   if (saved === null || Number(saved[1]) !== catalog.get(target).id) return null;
-  return { endMs: BigInt(saved[2]!), endTso: saved[3] ? BigInt(saved[3]) : null };
+  const origin = key.split('.', 1)[0]!;
+  const kin = saved[4]?.split(',') ?? [digestKin(origin, [])];
+  return { origin, kin, endMs: BigInt(saved[2]!), endTso: saved[3] ? BigInt(saved[3]) : null };
 }
 
 const reaches = (a: ExportEnd, b: ExportEnd): boolean =>
@@ -102,11 +115,25 @@ export const originIn = (
 const keyOf = ({ source, table, target }: Chosen, selection?: unknown[]): string =>
   `${originIn(source.manifest, table.name, selection)}.${target}`;
 
-/** Returns the origin of an exported table, and those from which it descends. */
-export const lineageOf = (one: Chosen): string[] => [
-  originIn(one.source.manifest, one.table.name),
-  ...(exportedOf(one)?.origins ?? []),
-];
+/**
+ * Returns whether the position's exports and this one select the same rows and columns, and their
+ * tables are the same or descend from the same one.
+ */
+export const isKin = ({ origin, kin }: Position, one: Chosen): boolean =>
+  origin === originIn(one.source.manifest, one.table.name) ||
+  listKin(one).some((digest) => kin.includes(digest));
+
+/** Returns a digest for the exported table and for each one from which it descends. */
+function listKin(one: Chosen): string[] {
+  const { manifest } = one.source;
+  const own = [originIn(manifest, one.table.name), originIn(manifest, one.table.name, [])];
+  const origins = new Set([...own, ...(exportedOf(one)?.origins ?? [])]);
+  return [...origins].map((origin) => digestKin(origin, selectionIn(manifest?.options ?? {})));
+}
+
+/** An inherited origin has the selection of an earlier export, so the present one is added. */
+const digestKin = (origin: string, selection: unknown[]): string =>
+  shortDigest(JSON.stringify([origin, selection]));
 
 /** Returns null if the folder has no manifest with a valid range. It can be imported all the same. */
 function rangeOf({ source: { manifest } }: Chosen): ExportRange | null {

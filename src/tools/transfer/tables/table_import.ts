@@ -62,7 +62,7 @@ export interface ImportOptions extends WorkOptions, TargetOptions {
   readonly batch?: number;
   /**
    * Empties a table that an earlier chain of exports has filled, once the new chain is verified.
-   * The new chain must be of the same store, or of one restored from it. Default false.
+   * The new chain must be later, and of the same store or of one restored from it. Default false.
    */
   readonly replace?: boolean;
   /** Skips the check of all checksums that precedes the first write. Default false. */
@@ -72,6 +72,8 @@ export interface ImportOptions extends WorkOptions, TargetOptions {
 /** The counts of one imported table. */
 export interface ImportedTable {
   readonly table: string;
+  /** Set if the option `replace` has emptied the table first. */
+  readonly emptied?: true;
   readonly puts: number;
   readonly deletes: number;
   /** Left out by the filter. */
@@ -93,7 +95,7 @@ const BATCH_CELLS = 2000;
 /** Cells between two saves of the progress. */
 const NOTE_EVERY = 50_000;
 
-export type Counts = Omit<ImportedTable, 'table' | 'builtIndexes' | 'unbuiltIndexes'>;
+export type Counts = Omit<ImportedTable, 'table' | 'emptied' | 'builtIndexes' | 'unbuiltIndexes'>;
 
 export interface ImportContext {
   readonly store: Connection | RemoteConnection;

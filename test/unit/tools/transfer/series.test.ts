@@ -399,7 +399,6 @@ describe('the import of a series', () => {
   test('warns of a dropped table until its copy is dropped, but not of another job', () =>
     onStore(async (scene) => {
       const copy = await scene.open();
-      await exportTables(scene.db, scene.env, ['t'], '/other', NIGHTLY);
       await scene.night();
       await scene.load(copy);
       await drop(scene.db, 'u');
@@ -408,6 +407,7 @@ describe('the import of a series', () => {
       for (let i = 0; i < 2; i++) {
         expect(await scene.load(copy)).toEqual([expect.stringMatching(/u is no longer exported/)]);
       }
+      await exportTables(scene.db, scene.env, ['t'], '/other', NIGHTLY);
       expect((await scene.load(copy, '/other', REPLACE)).join()).not.toMatch(/no longer/);
       for (const table of ['t', 'u']) await drop(copy, table);
       expect(await scene.load(copy)).toEqual([]);
@@ -601,6 +601,90 @@ describe('replace', () => {
       await nextMonth(scene);
       await scene.load(copy, '/next', REPLACE);
       await scene.expectEqual(copy);
+    }));
+
+  test.each([false, true])('never empties the exported table (imported: %s)', (isImported) =>
+    onStore(async (scene) => {
+      await scene.night();
+      if (isImported) scene.db = await scene.open();
+      const { db } = scene;
+      await scene.load(db, '/out', REPLACE);
+      await nextMonth(scene);
+      await db.table('t').put('c', { 'f:q': 'c' });
+      await expect(scene.load(db, '/next', REPLACE)).rejects.toThrow(/this store's own table t/);
+      await scene.load(db, '/next');
+      expect(await db.table('t').count()).toBe(3);
+    }),
+  );
+
+  test('keeps a copy under another name in the same store', () =>
+    onStore(async (scene) => {
+      const options = { ...REPLACE, tables: ['t'], rename: { t: 'v' } };
+      await scene.night();
+      await scene.load(scene.db, '/out', options);
+      await scene.db.table('t').delete('a');
+      await nextMonth(scene);
+      await scene.load(scene.db, '/next', options);
+      expect(await scene.db.table('v').count()).toBe(1);
+    }));
+
+  test('takes only the same selection of a restored store', () =>
+    onCopy(async (scene, copy) => {
+      const { env } = scene;
+      await using part = await open('/part', { ...SMALL, env });
+      await exportTables(scene.db, env, null, '/b', { ...NIGHTLY, prefix: 'b' });
+      await scene.load(part, '/b');
+      await scene.db.backups.create('/backups');
+      await restoreBackup(env, '/backups', '/store1');
+      scene.db = await scene.open();
+      await nextMonth(scene, { prefix: 'b' });
+      await expect(scene.load(copy, '/next', REPLACE)).rejects.toThrow(FOREIGN);
+      expect(await copy.table('t').count()).toBe(2);
+      expect(await scene.load(part, '/next', REPLACE)).toEqual([]);
+    }));
+
+  test("takes another store's chain for a table without rows, and goes on with that store", () =>
+    onCopy(async (scene, copy) => {
+      for (const name of ['t', 'u']) for (const row of 'ab') await copy.table(name).delete(row);
+      await beginAnew(scene);
+      await scene.db.table('t').put('c', { 'f:q': 'c' });
+      await nextMonth(scene);
+      await scene.load(copy, '/next', REPLACE);
+      await exportTables(scene.db, scene.env, null, '/last', NIGHTLY);
+      await scene.load(copy, '/last', REPLACE);
+      expect(await contentOf(copy, 't')).toEqual(await contentOf(scene.db, 't'));
+    }));
+
+  test('refuses an older chain until the table is truncated', () =>
+    onCopy(async (scene, copy) => {
+      await nextMonth(scene);
+      await scene.load(copy, '/next', REPLACE);
+      for (const options of [REPLACE, {}]) {
+        await expect(scene.load(copy, '/out', options)).rejects.toThrow(
+          /table t has a later export.*'cellar truncate t'/,
+        );
+      }
+      await scene.expectEqual(copy);
+      for (const name of ['t', 'u']) await copy.admin.truncateTable(name);
+      await scene.load(copy, '/out', REPLACE);
+      expect(await copy.table('t').count()).toBe(2);
+    }));
+
+  test('follows each restore of an earlier backup, and the return of its source', () =>
+    onCopy(async (scene, copy) => {
+      const source = scene.db;
+      await source.backups.create('/backups');
+      for (const i of [1, 2, 0]) {
+        await scene.db.table('t').put(`late${i}`, { 'f:q': '' });
+        await scene.night();
+        await scene.load(copy, '/out', REPLACE);
+        await scene.env.timers.sleep(1000);
+        if (i > 0) await restoreBackup(scene.env, '/backups', `/store${i}`);
+        scene.db = i > 0 ? await scene.open() : source;
+        await scene.night();
+        await scene.load(copy, '/out', REPLACE);
+        await scene.expectEqual(copy);
+      }
     }));
 
   test("adds another store's cells if its exports are named, and never empties that table", () =>
