@@ -59,8 +59,13 @@ async function describeLoss(
   { storeDir = '' }: Backup,
 ): Promise<string[]> {
   if (originOf(manifest) !== null) return [];
-  const ids = (await backupIdsIn(env, dest)).filter((id) => !manifest.get('backup', id));
-  return describeLostStore(await readBackups(env, dest, ids), storeDir, manifest);
+  const ids = (await backupIdsIn(env, dest)).sort();
+  const isOwn = (id: string): boolean => manifest.get('backup', id) !== undefined;
+  const describe = async (some: readonly string[]): Promise<string[]> =>
+    describeLostStore(await readBackups(env, dest, some), storeDir, manifest);
+  // A lost store's backups precede this store's first. Later ones can only show that it is alive.
+  const earlier = await describe(ids.slice(0, ids.findIndex(isOwn)));
+  return earlier.length === 0 ? [] : describe(ids.filter((id) => !isOwn(id)));
 }
 
 async function takeInTurn(
