@@ -46,7 +46,9 @@ class Place {
   /** The store is a server's from now on, or a folder that nobody has open. */
   async give(where: string): Promise<void> {
     if (where === 'server') {
-      this.#server = await startServer({ connection: this.#store!, http: { port: 0 } });
+      // In memory, a command cannot show that it may write the data folder.
+      const options = { http: { port: 0 }, allowedPaths: ['/'] };
+      this.#server = await startServer({ connection: this.#store!, ...options });
     } else await this.#store!.close();
   }
 

@@ -97,7 +97,8 @@ test('a bulk load moves files of the default file system, and cannot leave it', 
   for (const path of ['test://one/../outside', '/outside', 'test://one2/a']) {
     await expect(load(path), path).rejects.toThrow('DoNotRetryIOException');
   }
-  for (const path of ['test://one/a', '/b', 'file:/outside']) await load(path);
+  await expect(load('file:/outside')).rejects.toThrow('AccessDeniedException');
+  for (const path of ['test://one/a', '/b']) await load(path);
   expect(await fs.list('/disk')).toEqual([]);
   expect(await fs.stat('/outside')).not.toBeNull();
 });

@@ -40,7 +40,8 @@ test.each(['--ts-column at', '--strict --header --columns HBASE_ROW_KEY,HBASE_TS
     const ran = await (await prepared(content, { indexes: { byV: { on: ['v'] } } })).load(flags);
     expect(ran).toMatchObject({ status: 1, count: 0 });
     expect(ran.stderr).toMatch(/nothing was loaded[^]*f.csv:1702: .* ahead of the clock/);
-    const beside = { fields: { v: text, w: text }, indexes: { byW: { on: ['w'] } } };
+    // The column is neither indexed nor declared.
+    const beside = { fields: { w: text }, indexes: { byW: { on: ['w'] } } };
     expect(await (await prepared(content, beside)).load(flags)).toMatchObject({
       status: 0,
       count: 2500,
