@@ -160,7 +160,7 @@ test.each(['close', 'kill'])('every damage after a %s', { timeout: 600_000 }, as
   const writer = `${import.meta.dirname}/sweep_writer.mjs`;
   const ran = spawnSync(process.execPath, [writer, base, older, ending], { encoding: 'utf8' });
   expect(ran.stderr).toBe('');
-  const commits = JSON.parse(ran.stdout) as Commit[];
+  const commits = JSON.parse(fs.readFileSync(`${base}.json`, 'utf8')) as Commit[];
   const written = filesIn(base).filter(
     (name) => name.endsWith('.wal') && fs.readFileSync(`${base}/${name}`).includes('r021'),
   );

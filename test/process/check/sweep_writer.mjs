@@ -1,7 +1,7 @@
-// Builds the store of the damage sweep, prints its commits as JSON, and closes it or is killed.
+// Builds the store of the damage sweep, saves its commits in DIR.json, and closes it or is killed.
 //
 //     node sweep_writer.mjs DIR OLDER_COPY close|kill
-import { cpSync, writeSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
 import { open } from '../../../dist/index.js';
 
 const [dir, older, ending] = process.argv.slice(2);
@@ -42,6 +42,6 @@ await db.admin.flush();
 await put('a', 14, 24, 15000);
 await remove('b', 1);
 await put('b', 20, 22, 100);
-writeSync(1, JSON.stringify(commits));
+writeFileSync(`${dir}.json`, JSON.stringify(commits));
 if (ending === 'kill') process.kill(process.pid, 'SIGKILL');
 await db.close();

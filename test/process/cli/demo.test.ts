@@ -125,7 +125,7 @@ test('a terminal gets a bar only if something is loaded', () => {
     const display = demoProgress(() => undefined, terminal as unknown as NodeJS.WriteStream);
     for (const done of reports) display.report(done, 100);
     display.stop();
-    return String(terminal.read() ?? '');
+    return String(terminal.read(terminal.readableLength) ?? '');
   };
   expect(drawn()).toBe('');
   expect(drawn(0, 100)).toContain('100/100');

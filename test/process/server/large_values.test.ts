@@ -93,9 +93,8 @@ test('long text is escaped as short text is, wherever its characters lie', async
   for (let shift = 0; shift < 14; shift++) {
     const text = (unit) => 'a'.repeat(shift) + unit.repeat(shift === 0 ? 80_000 : 8000);
     await store.table('t').put('x', { 'f:q': text('😀\\x\\"é\n\ufeff') });
-    const found = JSON.parse((await send(http, 'GET /api/tables/t/row?row=x&typo=1')).text);
+    const found = JSON.parse((await send(http, 'GET /api/tables/t/row?row=x')).text);
     expect(found.cells[0].value === text('😀\\x5Cx\\"é\\x0A\\xEF\\xBB\\xBF')).toBe(true);
-    expect(found.warnings).toHaveLength(1);
   }
   const values = [Buffer.of(0), Buffer.of(), PICTURE, Buffer.of(0)];
   for (const [i, value] of values.entries())

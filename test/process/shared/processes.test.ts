@@ -215,6 +215,7 @@ test('commands work through the holder as through a server', async () => {
     [`backup create ${top}/backups`, ''],
     ['delete t a', ''],
     [`restore ${top}/backups --overwrite`, ''],
+    ['snapshot delete s', ''],
     ['vacuum t', ''],
     ['maintain', 'Nothing is due'],
     ['count t', '2'],
