@@ -55,5 +55,8 @@ export async function load(cli, file, flags) {
     ...file.flags,
     ...flags,
   ]);
-  return { status, stdout: masked(stdout), stderr: stderr.replaceAll(/^loading: .*\n/gm, '') };
+  const errors = stderr
+    .replaceAll(/^loading: .*\n/gm, '')
+    .replaceAll(/clock by \d+/g, 'clock by N');
+  return { status, stdout: masked(stdout), stderr: errors };
 }

@@ -17,6 +17,10 @@ async function readFeed(db, from) {
   return events.toSorted();
 }
 
+/** With `--columns` a file is streamed, so a bad line ends with 1 after the others were loaded. */
+const isRefused = ({ flags }, { status, stderr }) =>
+  status !== 0 && !(flags.includes('--columns') && stderr.includes('the others were loaded'));
+
 async function loadAndCopy(file, nowMs, flags, size) {
   const { cli, advance } = await prepare(file, nowMs);
   const run = async (command) => {
@@ -33,7 +37,7 @@ async function loadAndCopy(file, nowMs, flags, size) {
   if (!(await cli.withStore((db) => db.admin.tableExists('t')))) return { messages };
   const isDirect = await cli.hasDirectFiles();
   const loaded = await read();
-  if (messages.status !== 0) return { messages, loaded };
+  if (isRefused(file, messages)) return { messages, loaded };
   const feed = size === 'small' ? await cli.withStore((db) => readFeed(db, before)) : null;
   if (file.declaration?.indexes) await run('index t --verify');
 
@@ -79,7 +83,7 @@ test.each(CASES)('a %s file: seed %i', async (size, seed) => {
   expect(other?.isDirect).not.toBe(true);
   expect(direct.messages).toEqual(batched.messages);
   expect(direct).toEqual(batched);
-  if (direct.messages.status !== 0) expect(direct.loaded?.cells ?? []).toEqual([]);
+  if (isRefused(file, direct.messages)) expect(direct.loaded?.cells ?? []).toEqual([]);
   else if (file.flaw === 'badLine') expect(way.isDirect).toBe(size === 'large');
   if (file.flaw !== null) return;
   expect(direct.messages.status, direct.messages.stderr).toBe(0);
