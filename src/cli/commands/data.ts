@@ -99,7 +99,8 @@ function addPut(program: Command, context: CliContext): void {
           const types = await TableTypes.read(context, store, table, { row });
           const key = types.row(row);
           const cells = pairs.map((pair) => types.cell(key, ...pair));
-          const [{ check }, options] = [types, writeOptionsOf(flags)];
+          const { check } = types;
+          const options = writeOptionsOf(flags);
           check.checkTimes(store.table(table), cells, options);
           await check.checkRequired(store.table(table), key, cells);
           const records = await types.writable(store, table);

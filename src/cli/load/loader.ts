@@ -37,6 +37,7 @@ export function batchWriter(table: PortableTable, saved: SavedTypes): LineWriter
       operations.push({ put: put.row, values: valuesOf(put), options });
     },
     write() {
+      // It remembers each column, and the keys of a map may never repeat.
       check = new RecordCheck(saved);
       return table.batch(operations.splice(0), ALL_OUTCOMES).catch((error: unknown) => {
         if (!lacksSpace(error)) throw error;

@@ -1,10 +1,10 @@
 /** `cellar gateway URL`: Thrift and REST in front of Apache HBase or a Cellar server. */
 import { Option, type Command } from 'commander';
-import type { ConnectOptions } from '../../protocol/client/index.ts';
+import { connect, type ConnectOptions } from '../../protocol/client/index.ts';
 import { GATEWAYS, HTTP_HOST, checkGuards, startGateways } from '../../server/index.ts';
 import { parseCount } from '../options/arguments.ts';
 import { readConfig } from './config_file.ts';
-import { addConnectOptions, connectOptionsOf, connectTo } from '../targets/connect_options.ts';
+import { addConnectOptions, connectOptionsOf } from '../targets/connect_options.ts';
 import type { ConnectFlags } from '../targets/connect_options.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
@@ -95,11 +95,12 @@ async function serve(url: string, flags: Flags, context: CliContext): Promise<vo
     port: gateways[name]!.port!,
     isThrift: !isHttp,
   }));
-  const lendsLogin = hasLogin(await connectOptionsOf(flags, io));
+  const connectOptions = await connectOptionsOf(flags, io);
+  const lendsLogin = hasLogin(connectOptions);
   const guards = { auth: config.api.auth, tls, trustNetwork: flags.trustNetwork, lendsLogin };
   await checkGuards(guards, listeners, 'listen-');
   const logger = createLogger(flags.logLevel, (line) => io.stderr.write(line));
-  await using connection = await connectTo(url, flags, io);
+  await using connection = await connect(url, connectOptions);
   const releases: (() => void)[] = [];
   const interrupted = new Promise<void>((resolve) => {
     releases.push(io.onInterrupt(resolve), onHangup(resolve));

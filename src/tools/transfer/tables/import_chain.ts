@@ -129,12 +129,12 @@ export async function mustEmpty(
       `table ${target} has a later export, of ${timeText(later.endMs)}. Import the folder that has the newest chain. To go back to this one, ${truncate}`,
     );
   }
-  return (
-    replace ||
+  if (!replace) {
     refuse(
       `it begins a new chain, and table ${target} was filled by an earlier one, whose deleted rows would stay. Give --replace to empty the table first`,
-    )
-  );
+    );
+  }
+  return true;
 }
 
 /** Returns whether the export was taken from the table into which it is imported. */
