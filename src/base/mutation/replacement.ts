@@ -55,6 +55,12 @@ export function toReplacement(row: Bytes, values: Values, given: ReplaceOptions 
   const put = isEmpty(values)
     ? toByteMutation({ delete: row, spec: { durability, nonce } as object })
     : toByteMutation({ put: row, values, options: { ttl, durability, nonce } as object });
+  checkWithinScope(put, scope);
+  return { ...put, type: MUTATE_PUT, scope, leastTs: 0n };
+}
+
+/** Throws IllegalArgumentException for a cell of a replace with a timestamp, or outside its scope. */
+export function checkWithinScope(put: ByteMutation, scope: ReadSpec): void {
   for (const cell of cellKeysOf(put)) {
     if (cell.ts !== LATEST) throw takesNoTimestamp();
     if (selects(scope.families, cell)) continue;
@@ -62,7 +68,6 @@ export function toReplacement(row: Bytes, values: Values, given: ReplaceOptions 
       `Column ${nameOf(cell)} is not among the columns to replace`,
     );
   }
-  return { ...put, type: MUTATE_PUT, scope, leastTs: 0n };
 }
 
 const takesNoTimestamp = (): Error =>
