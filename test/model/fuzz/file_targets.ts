@@ -369,7 +369,7 @@ export const secondary: FuzzTarget = {
       memstoreBytes: 1 << 24,
     });
     reader.creditBytes = 1 << 24;
-    if (reader.catchUp('fx', Infinity)) {
+    if (reader.catchUp(Infinity) && reader.knowsTimeOf('fx')) {
       assert.strictEqual(head.readDoubleBE(HEAD.HEAD_ID_AT), OFFER_ID);
       const table = new SecondaryTable(reader.engine, 'fx', { scansToSkip: 0 });
       await unlessRefused(() => table.scan(toScan({ versions: 3, limit: 100 })));
