@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { formatTso, logicalOf, physicalMsOf } from '../../storage/tso/index.ts';
 import type { OracleSnapshot } from '../../storage/tso/index.ts';
 import { writerWith } from '../targets/command_roles.ts';
-import { addTargetOptions, apiOf, engineOf, withTarget } from '../targets/target.ts';
+import { addTargetOptions, apiOf, controlsAt, isServer, withTarget } from '../targets/target.ts';
 import type { Target, TargetOptions } from '../targets/target.ts';
 import { parseCount, parseInteger } from '../options/arguments.ts';
 import type { CliContext } from '../runtime/context.ts';
@@ -57,13 +57,13 @@ const NO_ORACLE =
 type TsoRange = Readonly<Record<'first' | 'last', bigint | string>>;
 
 async function allocate(target: Target, count: number): Promise<TsoRange> {
-  if (target.kind === 'folder') return engineOf(target).engine.oracle.allocate(count);
+  if (!isServer(target)) return controlsAt(target).allocate(count);
   const api = await apiOf(target, 'tso', NO_ORACLE);
   return (await api.post('/api/tso', { count }))['data'] as TsoRange;
 }
 
 async function stateOf(target: Target, { local }: TsoFlags): Promise<Record<string, unknown>> {
-  if (target.kind === 'folder') return membersOf(engineOf(target).engine.oracle.snapshot());
+  if (!isServer(target)) return membersOf(await controlsAt(target).oracle());
   const { data } = await (await apiOf(target, 'tso', NO_ORACLE)).get('/api/tso', { local });
   // The text beside it is exact; a JSON number of that size is not.
   const { current_tso_text: current, ...rest } = data as Record<string, unknown>;

@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import { RemoteTransactions } from '../../protocol/client/txn/index.ts';
 import type { TransactionPhase, TransactionStatus, Transactions } from '../../base/model/index.ts';
 import type { Role } from '../targets/command_roles.ts';
-import { addTargetOptions, apiOf, engineOf, withTarget } from '../targets/target.ts';
+import { addTargetOptions, apiOf, controlsAt, isServer, withTarget } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { parseCount, parseInteger } from '../options/arguments.ts';
 import { UsageError } from '../runtime/context.ts';
@@ -79,10 +79,10 @@ function parsePhase(text: string): string {
 function withTransactions<T>(
   flags: TxnFlags,
   context: CliContext,
-  work: (transactions: Transactions) => Promise<T>,
+  work: (transactions: Pick<Transactions, 'list' | 'status' | 'commit' | 'rollback'>) => Promise<T>,
 ): Promise<T> {
   return withTarget(context, flags, async (target) => {
-    if (target.kind === 'folder') return work(engineOf(target).transactions);
+    if (!isServer(target)) return work(controlsAt(target));
     // Over HTTP, because only there a decision by hand leaves its audit line in the server's log.
     const api = await apiOf(target, 'txn', 'it has no two-phase transactions');
     return work(await RemoteTransactions.connect(api, undefined, { byHand: true }));

@@ -4,7 +4,7 @@ import type { ApiClient } from '../../protocol/client/txn/index.ts';
 import { HTTP_PORT } from '../../server/index.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
-import { addTargetOptions, apiOf, withTarget } from './target.ts';
+import { addTargetOptions, apiOf, isServer, withTarget } from './target.ts';
 import type { TargetOptions } from './target.ts';
 
 const DEFAULT_URL = `http://127.0.0.1:${HTTP_PORT}`;
@@ -27,7 +27,7 @@ export async function serverApi(
   const isFolder = server === undefined && data !== undefined;
   if (isFolder && (await context.io.env.fs.stat(data)) === null) throw notServed;
   return withTarget(context, isFolder ? flags : { server: DEFAULT_URL, ...flags }, (target) => {
-    if (target.kind === 'folder') throw notServed;
+    if (!isServer(target)) throw notServed;
     return apiOf(target, what, 'it is a command for a Cellar server');
   });
 }

@@ -47,8 +47,6 @@ export interface HttpServerOptions {
   readonly requests?: RequestLog;
   /** Takes a socket that CONNECT has turned into one for the RPC. Absent: there is no tunnel. */
   readonly acceptRpc?: (socket: Socket) => void;
-  /** Throws for a request that the clients may not make. The route is undefined if there is none. */
-  readonly checkRoute?: (method: string, route: string | undefined) => void;
   /** Confines the paths of tasks. Absent: they may name none. */
   readonly paths?: AllowedPaths;
   /** The server admits none of HBase's clients. */
@@ -91,11 +89,6 @@ export class HttpServer implements ProtocolServer {
       options.memory,
     );
     const { authenticator } = deps;
-    const { checkRoute } = options;
-    if (checkRoute !== undefined)
-      app.addHook('onRequest', async ({ method, routeOptions }) =>
-        checkRoute(method, routeOptions.url),
-      );
     addOriginCheck(app, authenticator, options.advertiser);
     addRpcTunnel(app.server, authenticator, options.acceptRpc);
     addErrorHandlers(app);

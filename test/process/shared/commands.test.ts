@@ -1,4 +1,4 @@
-/** Commands beside a program that uses `open`. */
+/** Commands beside a program that uses `open`, and what they share with those beside `openShared`. */
 import { once } from 'node:events';
 import { chmodSync, chownSync, cpSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { readFileSync, rmSync, statSync, symlinkSync } from 'node:fs';
@@ -140,13 +140,7 @@ test('the program stays the only writer', async () => {
       status: 1,
       stderr: expect.stringMatching(`^FolderLockedException: .* in use by process ${process.pid}`),
     });
-  for (const line of [
-    'types t f:a=text',
-    'tso --allocate 1',
-    'wal archive --on',
-    'reset',
-    'push --status',
-  ])
+  for (const line of ['types t f:a=text', 'tso --allocate 1', 'wal archive --on', 'push --status'])
     expect(await cellar(line), line).toMatchObject({
       status: 1,
       stderr: expect.stringContaining('only writer'),
@@ -157,40 +151,41 @@ test('the program stays the only writer', async () => {
 
   // A client that has the program's secret is refused too, also by HBase's own calls.
   const env = realEnv({ workersMax: 0 });
-  const holder = await followHolder(
+  await using client = await followHolder(
     `${cwd}/db`,
     { env, timeoutMs: 2000 },
     new AbortController().signal,
     'program',
   );
-  await using client = await holder.connect();
   await expect(client.table('t').put('x', { 'f:a': '1' })).rejects.toThrow('only writer');
   await expect(client.native.table('t').put('x', { 'f:a': '1' })).rejects.toThrow();
-  await expect(holder.api.post('/api/admin/reset', {})).rejects.toThrow('only writer');
   expect([await db.admin.listTables(), await db.table('t').count()]).toEqual([['t'], 300]);
 });
 
-test('a command neither disturbs automatic backups nor counts as their successor', async () => {
-  const cwd = scratchFolder();
-  const options = {
-    backup: { to: `${cwd}/automatic`, restoreIfMissing: true },
-    logger: pino({ enabled: false }),
-  };
-  const db = await open(`${cwd}/db`, options);
-  await db.admin.createTable({ name: 't', families: ['f'] });
-  await db.table('t').put('a', { 'f:a': '1' });
-  for (const line of ['backup create manual', 'export t out'])
-    expect(await runCommand(cwd, `${line} --data db`)).toMatchObject({ status: 0, stderr: '' });
-  const follower = startCommand(cwd, 'changes --follow --data db');
-  await once(follower.child.stdout, 'data');
-  await db.table('t').put('b', { 'f:a': '2' });
-  await db.close();
-  expect((await follower.ended).status).toBe(1);
+test.each([open, openShared])(
+  'a command neither disturbs automatic backups nor counts as their successor (%#)',
+  async (opening) => {
+    const cwd = scratchFolder();
+    const options = {
+      backup: { to: `${cwd}/automatic`, restoreIfMissing: true },
+      logger: pino({ enabled: false }),
+    };
+    const db = await opening(`${cwd}/db`, options);
+    await db.admin.createTable({ name: 't', families: ['f'] });
+    await db.table('t').put('a', { 'f:a': '1' });
+    for (const line of ['backup create manual', 'export t out'])
+      expect(await runCommand(cwd, `${line} --data db`)).toMatchObject({ status: 0, stderr: '' });
+    const follower = startCommand(cwd, 'changes --follow --data db');
+    await once(follower.child.stdout, 'data');
+    await db.table('t').put('b', { 'f:a': '2' });
+    await db.close();
+    expect((await follower.ended).status).toBe(1);
 
-  rmSync(`${cwd}/db`, { recursive: true });
-  await using _ = await open(`${cwd}/db`, options);
-  expect((await runCommand(cwd, 'count t --data db')).stdout).toContain('2 row');
-});
+    rmSync(`${cwd}/db`, { recursive: true });
+    await using _ = await open(`${cwd}/db`, options);
+    expect((await runCommand(cwd, 'count t --data db')).stdout).toContain('2 row');
+  },
+);
 
 test('answerCommands: false refuses the commands', async () => {
   const { cwd, cellar } = await openShop({ answerCommands: false });
@@ -217,16 +212,72 @@ test('a program loads and listens to nothing until it is asked, and then still e
   expect(readdirSync(`${cwd}/db`).filter((name) => name.startsWith('LOCK.'))).toEqual([]);
 });
 
-test('a follower of its changes does not keep a program from exiting', async () => {
+test.each(['open', 'openShared'])('no command loads an HTTP server beside %s', async (how) => {
   const cwd = scratchFolder();
-  const program = await startProgram(cwd);
+  const program = await startProgram(cwd, `${how}('db')`);
   await program.ask(`db.admin.createTable({ name: 't', families: ['f'] }).then(() => null)`);
-  await program.ask(`db.table('t').put('a', { 'f:a': '1' }).then(String)`);
-  const follower = startCommand(cwd, 'changes --follow --data db');
-  await once(follower.child.stdout, 'data');
-  expect(await program.end()).toMatchObject({ status: 0, stderr: '' });
-  expect((await follower.ended).status).toBe(1);
+  for (const line of ['count t', 'tso', 'config list', 'txn list', 'check', 'changes'])
+    expect(await runCommand(cwd, `${line} --data db`), line).toMatchObject({ status: 0 });
+  expect(
+    await program.ask(`Object.keys(require.cache).some((file) => file.includes('fastify'))`),
+  ).toBe(false);
+  expect(await runCommand(cwd, 'reset --data db')).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('works on a running server'),
+  });
 });
+
+test("a shared folder's holder takes settings and decisions, and logs them", async () => {
+  const cwd = scratchFolder();
+  const logged = [];
+  const logger = pino({}, { write: (line) => void logged.push(JSON.parse(line)) });
+  await using db = await openShared(`${cwd}/db`, { logger });
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  for (const label of ['kept', 'dropped']) {
+    await db.transactions.begin({ label });
+    await db.transactions.load({ label }, 1, [{ table: 't', put: label, values: { 'f:a': '1' } }]);
+    await db.transactions.prepare({ label });
+  }
+  const cellar = async (line) => {
+    const { status, stdout, stderr } = await runCommand(cwd, `${line} --data db --json`);
+    expect(status, stderr).toBe(0);
+    return JSON.parse(stdout);
+  };
+  expect(await cellar('txn show kept')).toMatchObject({ label: 'kept', state: 'PREPARED' });
+  await cellar('txn commit kept');
+  await cellar('txn rollback dropped');
+  expect(await cellar('txn rollback unknown')).toEqual({ not_found: true });
+  await cellar('config set label_keep_max_second 77');
+  const { first, last } = await cellar('tso --allocate 5');
+
+  expect((await db.table('t').scan().toArray()).map(({ row }) => String(Buffer.from(row)))).toEqual(
+    ['kept'],
+  );
+  expect(await db.knobs()).toContainEqual(
+    expect.objectContaining({ name: 'label_keep_max_second', value: 77 }),
+  );
+  expect([BigInt(last) - BigInt(first), (await db.tso()) >= BigInt(last)]).toEqual([4n, true]);
+  expect(logged.filter(({ who }) => who !== undefined)).toMatchObject([
+    { audit: 'commit', label: 'kept' },
+    { audit: 'rollback', label: 'dropped' },
+    { audit: 'rollback', label: 'unknown', txn_id: null },
+    { knob: 'label_keep_max_second', value: '77' },
+  ]);
+});
+
+test.each(['open', 'openShared'])(
+  'a follower of its changes does not keep a program from exiting: %s',
+  async (how) => {
+    const cwd = scratchFolder();
+    const program = await startProgram(cwd, `${how}('db')`);
+    await program.ask(`db.admin.createTable({ name: 't', families: ['f'] }).then(() => null)`);
+    await program.ask(`db.table('t').put('a', { 'f:a': '1' }).then(String)`);
+    const follower = startCommand(cwd, 'changes --follow --data db');
+    await once(follower.child.stdout, 'data');
+    expect(await program.end()).toMatchObject({ status: 0, stderr: '' });
+    expect((await follower.ended).status).toBe(1);
+  },
+);
 
 /** Returns a copy of the build, which every user can read. */
 function copyPackage(cwd: string): string {
@@ -244,7 +295,7 @@ test('a job does not begin again beside a holder that fails it and stays', async
   rmSync(root, { recursive: true });
   expect(await runCommand(cwd, 'backup create b --data db')).toMatchObject({
     status: 1,
-    stderr: expect.stringMatching(/still holds the folder.* restart it/),
+    stderr: expect.stringMatching(/replaced its package, restart it/),
   });
 });
 

@@ -2,9 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { RequestMemory } from '../../../src/protocol/budget/index.ts';
-import { openEmbedded } from '../../../src/embedded/index.ts';
+import { connect } from '../../../src/protocol/client/index.ts';
+import { openEmbedded, realEnv } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { RestartableServer } from '../../../src/server/index.ts';
+import { MovableStore, RestartableServer } from '../../../src/server/index.ts';
 import { FrameClient } from './rpc/frame_client.ts';
 import { getRequest, message, nested, region } from './rpc/messages.ts';
 
@@ -131,4 +132,25 @@ test('a reset removes the snapshots that it deletes from the root directory too'
   await take('later');
   await first.reset('start');
   expect(await fs.list('/root/.hbase-snapshot')).toEqual(['kept']);
+});
+
+test("a Cellar client's socket goes on when a reset of the clock replaces the store", async () => {
+  const movable = await MovableStore.open(memoryEnv().clock, (env) =>
+    openEmbedded(undefined, { inMemory: true, env }),
+  );
+  await using connection = movable.connection;
+  const options = { connection, env: realEnv({ workersMax: 0 }), port: 0 };
+  const server = new RestartableServer(new RequestMemory(1 << 26), options, {}, { movable });
+  const running = await server.start();
+  try {
+    await using db = await connect(`hbase+rpc://${running.addresses.rpc}`);
+    await db.admin.createTable({ name: 't', families: ['f'] });
+    await running.keepFixture('empty');
+    await db.table('t').put('r', { 'f:q': 'v' });
+    movable.advance(1000);
+    await running.reset('empty');
+    expect(await db.table('t').get('r')).toBeNull();
+  } finally {
+    await server.kill();
+  }
 });

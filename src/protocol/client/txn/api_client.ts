@@ -1,7 +1,6 @@
 /**
  * A client of a server's HTTP API. Error responses are thrown as the server's exception classes.
  */
-import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type { Env } from '../../../io/index.ts';
 import { StoreException, realEnv } from '../../../io/index.ts';
@@ -12,7 +11,7 @@ import type {
   TransactionPhase,
   TransactionStatus,
 } from '../../../base/model/index.ts';
-import { fetchThrough, fetchWithTls } from './tls_fetch.ts';
+import { fetchWithTls } from './tls_fetch.ts';
 
 /** A user with a password, or a token, for a Cellar server. */
 export interface ApiCredentials {
@@ -36,8 +35,6 @@ export interface ApiClientOptions {
   readonly timeoutMs?: number;
   /** The timers. Default: the real ones. */
   readonly env?: Pick<Env, 'timers'>;
-  /** @internal Opens every socket. `url` then only names the server in errors. */
-  readonly dial?: (signal: AbortSignal) => Promise<Socket>;
 }
 
 /** No valid response arrived, so the outcome of the request is unknown. */
@@ -63,7 +60,7 @@ export class ApiException extends StoreException {
 /** A JSON object of a request or response. */
 export type ApiJson = Readonly<Record<string, unknown>>;
 
-const OPTION_NAMES = ['url', 'credentials', 'tls', 'timeoutMs', 'env', 'dial'];
+const OPTION_NAMES = ['url', 'credentials', 'tls', 'timeoutMs', 'env'];
 const TIMEOUT_MS = 30_000;
 
 /**
@@ -177,8 +174,8 @@ export class ApiClient {
     type: string,
     signal: AbortSignal,
   ): Promise<Response> {
-    const { dial, tls = null } = this.#options;
-    const url = new URL(`${dial === undefined ? this.url : 'http://localhost'}${path}`);
+    const { tls = null } = this.#options;
+    const url = new URL(`${this.url}${path}`);
     for (const [name, value] of Object.entries(query)) {
       if (value !== undefined && value !== null) url.searchParams.set(name, queryText(value));
     }
@@ -189,7 +186,7 @@ export class ApiClient {
       ...(body === undefined ? {} : { body }),
       signal,
     };
-    return dial === undefined ? fetchWithTls(url, tls, request) : fetchThrough(url, dial, request);
+    return fetchWithTls(url, tls, request);
   }
 }
 

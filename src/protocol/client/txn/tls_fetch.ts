@@ -1,6 +1,5 @@
-/** `fetch` with TLS options or a given socket, which Node's own takes only through a package. */
-import type { IncomingMessage, request as httpRequest } from 'node:http';
-import type { Socket } from 'node:net';
+/** `fetch` with TLS options, which Node's own takes only through a package. */
+import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
 
@@ -21,28 +20,11 @@ export async function fetchWithTls(
   request: FetchRequest,
 ): Promise<Response> {
   if (tls === null || url.protocol !== 'https:') return fetch(url, request);
-  return send((await import('node:https')).request, url, tls, request);
-}
-
-/** As `fetchWithTls`, in plain HTTP over the socket that `dial` opens. */
-export async function fetchThrough(
-  url: URL,
-  dial: (signal: AbortSignal) => Promise<Socket>,
-  request: FetchRequest,
-): Promise<Response> {
-  const http = await import('node:http');
-  const socket = await dial(request.signal);
-  return send(http.request, url, { createConnection: () => socket }, request);
-}
-
-async function send(
-  open: typeof httpRequest,
-  url: URL,
-  transport: object,
-  { body, ...options }: FetchRequest,
-): Promise<Response> {
+  const https = await import('node:https');
+  const { body, ...options } = request;
   const message = await new Promise<IncomingMessage>((resolve, reject) => {
-    open(url, { ...transport, ...options }, resolve)
+    https
+      .request(url, { ...tls, ...options }, resolve)
       .on('error', (cause) => reject(new TypeError('fetch failed', { cause })))
       .end(body);
   });

@@ -1,5 +1,6 @@
 /** `/api/config`: lists the settings, and changes those that may change at run time. */
 import { optionValues } from '../../../embedded/index.ts';
+import { logSetting } from '../../access/audit.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { badRequest, flagOf, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
@@ -13,7 +14,7 @@ export function addConfigRoutes(router: Router, { connection }: ApiDependencies)
   router.addJson('POST /api/config', async (body, _request, caller) => {
     const { name, value, keep } = parseKnobChange(body);
     await connection.setKnob(name, value, { keep });
-    connection.service.logger.warn({ who: caller.name, knob: name, value }, 'changed a setting');
+    logSetting(connection.service.logger, caller.name, name, value);
     return connection.knobs().find((one) => one.name === name);
   });
 }

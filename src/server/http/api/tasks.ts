@@ -14,7 +14,7 @@ import { checkProtocol } from '../../../protocol/client/index.ts';
 import { membersOfTask, runForCommand, taskOf } from '../../../tools/tasks/index.ts';
 import type { WorkFigures } from '../../../tools/work/index.ts';
 import type { Task, TaskWork } from '../../../tools/tasks/index.ts';
-import { StoreException, toError } from '../../../io/index.ts';
+import { OWN_PEER, StoreException, toError } from '../../../io/index.ts';
 import { shutOutCluster } from '../../access/guards.ts';
 import { countedStream, whenClosed } from '../large_responses.ts';
 import type { ApiDependencies } from './dependencies.ts';
@@ -29,7 +29,8 @@ const WHOLE_ITEM_BYTES_MAX = 2 * 1024 * 1024;
 
 export function addTaskRoute(router: Router, deps: ApiDependencies): void {
   router.add('POST /api/admin/tasks', async (request, reply) => {
-    const { client = { protocol: 1 }, ...members } = await jsonBody(request);
+    // A request of the documented API names no client.
+    const { client = OWN_PEER, ...members } = await jsonBody(request);
     checkProtocol({ ...(client as object) }, 'the command', 'the server');
     const task = taskOf(richOf(members));
     refuseUnknown(members, membersOfTask(task.task), `task ${task.task}`);

@@ -32,6 +32,7 @@ import {
 } from './request.ts';
 import type { Parameters } from './request.ts';
 import { BYTES_TYPE, sendAnswer } from '../router.ts';
+import { logDecision } from '../../access/audit.ts';
 import type { Router } from '../router.ts';
 import { addRunRoutes } from './runs.ts';
 import { starrocksAnswer } from './starrocks.ts';
@@ -90,7 +91,7 @@ export function addTransactionRoutes(router: Router, deps: ApiDependencies): voi
   addReadRoutes(router, deps);
 }
 
-/** Logs a decision that has `by_hand`, as a warning so that it shows by default. */
+/** Logs a decision that has `by_hand`. */
 function audit(
   { connection, env }: ApiDependencies,
   what: 'commit' | 'rollback',
@@ -99,22 +100,8 @@ function audit(
   status: TransactionStatus | null,
 ): void {
   if (!flagOf(parameters, 'by_hand')) return;
-  const { label, txnId, tso } = status ?? {
-    label: textOf(parameters, 'label'),
-    txnId: null,
-    tso: null,
-  };
-  connection.service.logger.warn(
-    {
-      audit: what,
-      who: caller.name,
-      when: new Date(env.clock.nowMs()).toISOString(),
-      label,
-      txn_id: txnId === null ? null : String(txnId),
-      tso: tso === null ? null : String(tso),
-    },
-    'a transaction was decided by hand',
-  );
+  const decided = status ?? { label: textOf(parameters, 'label') };
+  logDecision(connection.service.logger, env.clock, caller.name, what, decided);
 }
 
 function addReadRoutes(router: Router, deps: ApiDependencies): void {

@@ -1,8 +1,8 @@
 /** A program that uses `open` stays the only writer: each call is classed as allowed or refused. */
 import { expect, test } from 'vitest';
 import { METHODS } from '../../../../src/server/extension/methods.ts';
-import { ROUTES } from '../../../../src/server/http/routes.ts';
-import { checkCommandCall, checkCommandRoute } from '../../../../src/server/local/command_calls.ts';
+import { checkCommandCall } from '../../../../src/server/local/command_calls.ts';
+import { CONTROLS } from '../../../../src/server/local/controls.ts';
 import { TASKS } from '../../../../src/tools/tasks/index.ts';
 
 const TARGETS = ['table', 'connection', 'admin', 'session', 'transactions', 'xa'];
@@ -23,7 +23,7 @@ test('every method is allowed or refused', () => {
   const allowed = (method) => TARGETS.some((target) => allows(target, method, { task: 'check' }));
   // A new method belongs here if it can change the store, and otherwise in command_calls.ts.
   const changing = `put delete replace batch mutateRow mutateRows mutateRowsIf increment append
-    checkAndMutate checkAndMutateAll completeIndex fillIndex refreshIndex reporting setDurability
+    checkAndMutate checkAndMutateAll completeIndex fillIndex refreshIndex reporting
     transactBegin transactCall transactCalls transactEnd transactWait commitRecords
     createNamespace alterNamespace dropNamespace createTable alterTable addFamily modifyFamily
     dropFamily enableTable disableTable truncateTable dropTable flush compact vacuum bulkLoad split
@@ -62,9 +62,7 @@ test('every task is allowed or refused', () => {
     expect(takes(task)).toBe(false);
 });
 
-test('the routes that commands may use only read', () => {
-  const allowed = Object.keys(ROUTES).filter((name) =>
-    passes(() => checkCommandRoute(...name.split(' '))),
-  );
-  expect(allowed.map((name) => name.split(' ')[0])).toEqual(Array(5).fill('GET'));
+test('the controls that commands may use only read', () => {
+  const allowed = Object.keys(CONTROLS).filter((name) => allows('controls', name));
+  expect(allowed.sort()).toEqual(names('oracle settings status list'));
 });
