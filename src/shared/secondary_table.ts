@@ -7,6 +7,7 @@ import type { ReadSpec, Result, SteadyReads } from '../base/model/index.ts';
 import { Caller, ReadPointReads, checkUserTable } from '../core/engine/index.ts';
 import type { Secondary } from '../core/engine/index.ts';
 import type { LocalTable } from '../protocol/client/index.ts';
+import type { MissAccount } from './miss_accounts.ts';
 
 /** A local read has fewer rows than this, or fewer entries of an index. */
 const ROWS_LIMIT = 256;
@@ -23,17 +24,24 @@ export interface ScanRecord {
 
 export class SecondaryTable implements LocalTable {
   readonly #record: ScanRecord;
+  readonly #account: MissAccount;
   readonly #engine: Secondary['engine'];
   readonly #name: string;
 
   /** Throws TableNotFoundException for a system table. */
-  constructor(engine: Secondary['engine'], name: string, record: ScanRecord) {
+  constructor(engine: Secondary['engine'], name: string, record: ScanRecord, account: MissAccount) {
+    this.#account = account;
     this.#record = record;
     this.#engine = engine;
     this.#name = checkUserTable(name);
   }
 
   get(row: Uint8Array, spec: ReadSpec): Result | null | Promise<Result | null> {
+    this.#account.earn(1);
+    return this.#get(row, spec);
+  }
+
+  #get(row: Uint8Array, spec: ReadSpec): Result | null | Promise<Result | null> {
     const { reads } = this.#engine;
     const table = reads.table(this.#name, spec);
     return reads.getIn(table, table.regionOf(row), row, spec);
@@ -41,7 +49,8 @@ export class SecondaryTable implements LocalTable {
 
   getMany(rows: readonly Uint8Array[], spec: ReadSpec): Promise<(Result | null)[]> {
     if (rows.length >= ROWS_LIMIT) throw TOO_LONG;
-    return Promise.all(rows.map(async (row) => this.get(row, spec)));
+    this.#account.earn(rows.length);
+    return Promise.all(rows.map(async (row) => this.#get(row, spec)));
   }
 
   async scan(request: ScanRequest): Promise<Result[]> {
@@ -53,9 +62,12 @@ export class SecondaryTable implements LocalTable {
     const scanner = new Caller({ engine: this.#engine }, 0).scan(this.#name, request);
     try {
       const results = await scanner.withResults('encoded').fetch(ROWS_LIMIT);
-      if (scanner.hasEnded) return results ?? [];
-      record.scansToSkip = SCANS_TO_SKIP;
-      throw TOO_LONG;
+      if (!scanner.hasEnded) {
+        record.scansToSkip = SCANS_TO_SKIP;
+        throw TOO_LONG;
+      }
+      this.#account.earn(results?.length ?? 0);
+      return results ?? [];
     } finally {
       scanner.close();
     }
@@ -65,7 +77,7 @@ export class SecondaryTable implements LocalTable {
     const reads = new ReadPointReads(this.#engine, this.#name);
     let entries = 0;
     try {
-      return await read({
+      const result = await read({
         getMany: (rows, options) => reads.getMany(rows, options),
         async scan(options) {
           const found = await reads.scan(options);
@@ -74,6 +86,8 @@ export class SecondaryTable implements LocalTable {
         },
         release: () => undefined,
       });
+      this.#account.earn(entries);
+      return result;
     } finally {
       reads.release();
     }

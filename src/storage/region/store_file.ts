@@ -49,6 +49,8 @@ export interface FileContext {
   readonly readerOptions: HFileReaderOptions;
   /** Called when a file's `wantsRewrite` becomes true. */
   onRewriteWanted?: () => void;
+  /** As in `HFileReaderOptions`, for the files that are opened after it is set. */
+  onBlockRead?: (file: StoreFile, plainBytes: number, wasCompressed: boolean) => void;
 }
 
 /** A read came to a file of a region that was replaced, or a table that was dropped, while the reader waited. */
@@ -218,7 +220,9 @@ export class StoreFile {
       this.#context.onRewriteWanted?.();
     };
     const identity = identityOf(this.info);
-    return { ...this.#context.readerOptions, stamp, inMemory, identity, onConvertedOften };
+    const onBlockRead = this.#context.onBlockRead?.bind(null, this);
+    const own = { stamp, inMemory, identity, onConvertedOften, onBlockRead };
+    return { ...this.#context.readerOptions, ...own };
   }
 
   async #open(): Promise<HFileReader> {

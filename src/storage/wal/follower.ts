@@ -71,6 +71,14 @@ export class LogFollower {
     return at;
   }
 
+  /** Makes the record at this place the next one. */
+  moveTo({ segment, offset }: LogPlace): void {
+    if (segment !== this.segment) this.closeFile();
+    this.segment = segment;
+    this.offset = offset;
+    this.#seed = segmentSeed(segment);
+  }
+
   /** Segment numbers may have gaps, so the next segment is the one that names this one. */
   #enterNext(lastSegment: number): void {
     const header = new Uint8Array(SEGMENT_HEADER_SIZE);

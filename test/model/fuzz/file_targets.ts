@@ -27,12 +27,14 @@ import {
 import { KIND_EDITS, encodeRecord } from '../../../src/storage/manifest/format.ts';
 import { describeManifest } from '../../support/describe_manifest.ts';
 import { findCurrent } from '../../../src/storage/manifest/record_file.ts';
-import { Packer, packEdit } from '../../../src/storage/manifest/index.ts';
+import { Packer, packEdit, put } from '../../../src/storage/manifest/index.ts';
 import type { Manifest } from '../../../src/storage/manifest/index.ts';
 import { toScan } from '../../../src/base/front/index.ts';
-import { Secondary, SecondaryCache, settingsOf } from '../../../src/core/engine/index.ts';
+import { Replica, settingsOf } from '../../../src/core/engine/index.ts';
+import type { OfferedTables } from '../../../src/core/engine/install/offer.ts';
 import * as HEAD from '../../../src/core/engine/install/head.ts';
 import type { HeadReader } from '../../../src/io/index.ts';
+import { MissAccount } from '../../../src/shared/miss_accounts.ts';
 import { SecondaryTable } from '../../../src/shared/secondary_table.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
 import * as wal from '../../../src/storage/wal/index.ts';
@@ -319,15 +321,19 @@ export const log: FuzzTarget = {
 };
 
 const OFFER_ID = 1;
-let offeredEdits: Promise<Uint8Array> | undefined;
+let offeredTables: Promise<OfferedTables> | undefined;
 
 /** Returns the killed store's tables without their files, so that a secondary replays every cell. */
-async function captureTables(): Promise<Uint8Array> {
+async function captureTables(): Promise<OfferedTables> {
   const store = await (await machineWithStore()).open(DIR, SMALL);
-  const edits = (store.service.manifest as Manifest).capture();
+  const manifest = store.service.manifest as Manifest;
+  const tables = Array.from(manifest.all('table'), (table) => {
+    const regions = Array.from(manifest.regionsOf(table.id), (region) => put('region', region));
+    const edits = new Packer().encode([put('table', table), ...regions].map(packEdit));
+    return { id: table.id, name: table.name, edits };
+  });
   await store.close();
-  const tables = edits.filter(({ collection }) => ['table', 'region'].includes(collection));
-  return new Packer().encode(tables.map(packEdit));
+  return { edition: { series: 1, installs: 0 }, tables, droppedIds: [], describedTso: 0n };
 }
 
 /** An input is a holder's head without its checksum, and then the records of the last WAL segment. */
@@ -356,28 +362,30 @@ export const secondary: FuzzTarget = {
     const offer = {
       ...settingsOf(SMALL),
       id: OFFER_ID,
-      edits: await (offeredEdits ??= captureTables()),
+      ...(await (offeredTables ??= captureTables())),
       from: { segment: number, offset: header.length },
       memstoreHeapBytes: 0,
     };
-    const reader = await Secondary.open({
+    const replica = await Replica.open({
       env,
       folder: DIR,
-      offer,
-      head: { read: (into: Uint8Array) => head.copy(into) > 0 } as HeadReader,
-      cache: new SecondaryCache(1 << 20),
-      memstoreBytes: 1 << 24,
+      options: { blockCacheBytes: 1 << 20, memstoreBytes: 1 << 24 },
+      onBlockRead: () => undefined,
+      onShed: () => undefined,
     });
-    reader.creditBytes = 1 << 24;
+    const read = (into: Uint8Array): boolean => head.copy(into) > 0;
+    const reader = await replica.follow(offer, { read } as HeadReader);
+    replica.creditBytes = 1 << 24;
     if (reader.catchUp(Infinity) && reader.knowsTimeOf('fx')) {
       assert.strictEqual(head.readDoubleBE(HEAD.HEAD_ID_AT), OFFER_ID);
-      const table = new SecondaryTable(reader.engine, 'fx', { scansToSkip: 0 });
+      const table = new SecondaryTable(reader.engine, 'fx', { scansToSkip: 0 }, new MissAccount());
       await unlessRefused(() => table.scan(toScan({ versions: 3, limit: 100 })));
     } else {
       const [seed] = await secondary.seeds();
       assert.ok(!input.equals(seed), 'the secondary has refused a valid head and WAL');
     }
     await reader.close();
+    await replica.close();
   },
 };
 

@@ -1,7 +1,7 @@
 /** The reads that a caller of a shared folder answers from the holder's files. They need Linux. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { linkSync, readFileSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
+import { linkSync, readFileSync, readdirSync, rmSync } from 'node:fs';
 import { statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
@@ -12,7 +12,8 @@ import type { SharedOptions } from '../../../src/index.ts';
 import { LateSyncs } from '../../../src/core/engine/install/late_sync.ts';
 import { HeadWriter } from '../../../src/io/index.ts';
 import { Link } from '../../../src/protocol/client/cellar/link.ts';
-import { EAGER } from '../../support/local_reads.ts';
+import { DeadRanges } from '../../../src/storage/region/dead/dead_ranges.ts';
+import { EAGER, openFiles } from '../../support/local_reads.ts';
 import { PATIENT, kill, scratchFolder } from '../../support/processes.ts';
 
 const LIBRARY = path.resolve(import.meta.dirname, '../../../dist/bundle/library.cjs');
@@ -70,18 +71,6 @@ async function spawnCaller(folder: string, options: SharedOptions = {}) {
   await run('0');
   return { child, run };
 }
-
-/** Returns the files below `folder` that a process has open. */
-const openFiles = (pid: number, folder: string) =>
-  readdirSync(`/proc/${pid}/fd`)
-    .flatMap((fd) => {
-      try {
-        return [readlinkSync(`/proc/${pid}/fd/${fd}`)];
-      } catch {
-        return [];
-      }
-    })
-    .filter((file) => file.startsWith(folder));
 
 describe('local reads give the results of the holder', () => {
   test('a local read sees every acknowledged commit, and never part of one', async () => {
@@ -485,6 +474,49 @@ describe('local reads cost little', () => {
     expect(await get(rowOf(2999))).toEqual([value, true]);
   });
 
+  test('lists that keep missing the cache go to the holder, until their rows fit', async () => {
+    const spec = { families: [{ name: 'f', COMPRESSION: 'GZ' }] };
+    const { holder, held, table, local, get } = await pair({
+      spec,
+      reader: { blockCacheBytes: 1 << 20 },
+    });
+    await held.batch(puts(2000, 'x'.repeat(4000)));
+    await holder.admin.flush('t');
+    await vi.waitUntil(async () => (await get('a'))[1], { interval: 0, timeout: 60_000 });
+    let next = 0;
+    const countLocal = async (lists: number, rows: number) => {
+      let count = 0;
+      for (let i = 0; i < lists; i++) {
+        const keys = Array.from({ length: 20 }, () => rowOf((next += 37) % rows));
+        if ((await local(() => table.getMany(keys)))[1]) count++;
+        expect((await get(rowOf(0)))[1]).toBe(true);
+      }
+      return count;
+    };
+    await countLocal(400, 2000);
+    expect(await countLocal(200, 2000)).toBeLessThan(20);
+    await countLocal(400, 40);
+    expect(await countLocal(100, 40)).toBe(100);
+  });
+
+  test("a flush of another table keeps a queue's dead range", async () => {
+    const { holder, held, table, local } = await pair();
+    await holder.admin.createTable({ name: 'u', families: ['f'] });
+    await held.batch(puts(500, 'job'));
+    await held.deleteRange({ start: rowOf(0), stop: rowOf(499) });
+    const poll = () => local(async () => (await table.scan({ limit: 1 }).toArray()).map(textOf));
+    const learn = vi.spyOn(DeadRanges.prototype, 'add');
+    expect(await poll()).toEqual([['job'], true]);
+    expect(learn).toHaveBeenCalled();
+    learn.mockClear();
+    await holder.table('u').put('a', { 'f:a': '1' });
+    await holder.admin.flush('u');
+    expect(await poll()).toEqual([['job'], true]);
+    expect(learn).not.toHaveBeenCalled();
+    await held.put(rowOf(250), { 'f:a': 'again' });
+    expect(await poll()).toEqual([['again'], true]);
+  });
+
   test('the cache outlasts a flush', async () => {
     const { folder, holder, held, get } = await pair();
     await held.batch(puts(100, 'v'));
@@ -517,7 +549,7 @@ describe('local reads cost little', () => {
     await held.delete(rowOf(0));
     expect((await holder.admin.vacuum('t')).holders).toEqual([]);
     child.kill('SIGCONT');
-    await vi.waitUntil(() => openFiles(child.pid!, folder).length === 0, { timeout: 5000 });
+    await vi.waitUntil(() => openFiles(child.pid!, folder).length === 0, PATIENT);
 
     expect(await read()).toBe(2);
     child.stdin.end();

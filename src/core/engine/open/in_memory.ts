@@ -28,6 +28,8 @@ export interface MemoryStore extends Pick<RegionServer, 'env' | 'layout' | 'mani
   readonly hasFeed: boolean;
   /** Default: a new one of the size that `settings` give. */
   readonly cache?: BlockCache;
+  /** Default: a new one, with only the manifest's tables. */
+  readonly catalog?: Catalog;
 }
 
 /** Returns a new, empty store. Its own files never reach the real disk, whatever `env` is given. */
@@ -55,7 +57,7 @@ export function openInMemory(
 export async function startInMemory(store: MemoryStore): Promise<RegionServer> {
   const { env, layout, manifest, settings, logger } = store;
   const files = await StoreFiles.create(store);
-  const catalog = new Catalog();
+  const { catalog = new Catalog() } = store;
   catalog.load({ manifest, files, settings });
   for (const { families } of catalog.tables())
     for (const one of families) await files.loadCodec(one);
