@@ -1,34 +1,17 @@
 /** The indexes that 0.9.0 built (write_indexes.mjs), which lack the records without a later field. */
-import { readFileSync } from 'node:fs';
-import { posix } from 'node:path';
-import { gunzipSync } from 'node:zlib';
 import { expect, test, vi } from 'vitest';
 import { codecs, declareTable, openReadOnly, restoreBackup } from '../../src/index.ts';
 import { incompleteIndexesOf, readIndexes } from '../../src/base/model/index.ts';
 import { UntypedIndex, verifyIndex } from '../../src/base/records/index.ts';
 import { showIndex } from '../../src/cli/results/typed_description.ts';
 import { openStore } from '../../src/embedded/open.ts';
-import { TestMachine } from '../../src/testing/index.ts';
+import type { TestMachine } from '../../src/testing/index.ts';
+import { unpackIndexes as unpack } from '../support/old_indexes.ts';
 
-const archive = readFileSync(new URL('indexes-0.9.0.json.gz', import.meta.url));
-const { files } = JSON.parse(gunzipSync(archive).toString());
 const fields = { owner: codecs.text, n: codecs.int };
 const indexes = { byOwner: { on: ['owner', 'n desc'] } };
 const ADA = ['file', 'saw', 'awl', 'axe'];
 const HOUR_MS = 3_600_000;
-
-async function unpack(): Promise<TestMachine> {
-  const machine = new TestMachine({ now: Date.UTC(2024, 0, 1, 0, 1) });
-  const { fs } = machine.env;
-  for (const [name, content] of Object.entries<string | null>(files)) {
-    await fs.ensureFolder(content === null ? `/${name}` : posix.dirname(`/${name}`));
-    if (content === null) continue;
-    const file = await fs.open(`/${name}`, 'write');
-    await file.write(Buffer.from(content, 'base64'), 0);
-    await file.close();
-  }
-  return machine;
-}
 
 /** A command starts no completion. */
 const openIdle = ({ env }: TestMachine) => openStore('/store', { env }, 'tool');

@@ -13,9 +13,9 @@
 const RUN_LENGTH = 32;
 const HALF = RUN_LENGTH / 2;
 
-/** Returns false if the row is sure to have no run. */
-export function mayHaveRun(row: Uint8Array): boolean {
-  for (let at = HALF; at + HALF < row.length; at += HALF)
+/** Returns false if the row, up to `end`, is sure to have no run. */
+export function mayHaveRun(row: Uint8Array, end: number = row.length): boolean {
+  for (let at = HALF; at + HALF < end; at += HALF)
     if (row[at] === 0xff && row[at + HALF] === 0xff) return true;
   return false;
 }

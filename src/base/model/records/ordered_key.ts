@@ -43,6 +43,13 @@ export interface OrderedKey<K> {
 /** Java writes every NaN as this one. */
 const NAN: Uint8Array = Uint8Array.of(0x7f, 0xf8, 0, 0, 0, 0, 0, 0);
 
+/** The methods `decode` of all results of `orderedKey`. */
+const DECODERS = new WeakSet<object>();
+
+/** Returns whether a key's values are those of its parts, which a key of a program's making may change. */
+export const isOrderedKey = (key: OrderedKey<unknown> | undefined): key is OrderedKey<unknown> =>
+  key !== undefined && DECODERS.has(key.decode);
+
 interface Part extends PartForm {
   readonly codec: Codec<unknown>;
 }
@@ -76,7 +83,7 @@ export function orderedKey<P extends readonly [KeyPart, ...KeyPart[]]>(
   };
   // Bytes have no terminator, so as a prefix they would also match longer values.
   const prefixMax = parts.filter(({ type }) => type !== 'bytes').length;
-  return {
+  const ordered: OrderedKey<{ readonly [I in keyof P]: ValueOf<P[I]> }> = {
     parts: names,
     encode: (key) => join(key, `The key ${form}`, parts.length, parts.length),
     prefix: (first) => join(first, `A prefix of the key ${form}`, 0, prefixMax),
@@ -93,6 +100,8 @@ export function orderedKey<P extends readonly [KeyPart, ...KeyPart[]]>(
       }
     },
   };
+  DECODERS.add(ordered.decode);
+  return ordered;
 }
 
 function parsePart(name: KeyPart, isLast: boolean): Part {

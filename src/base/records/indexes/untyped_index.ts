@@ -3,15 +3,16 @@ import { toError } from '../../../io/index.ts';
 import { IllegalArgumentException, encodeShown, splitParts } from '../../model/index.ts';
 import type { IndexEntries, Page, PortableConnection, Result } from '../../model/index.ts';
 import type { ScanOptions, Scanner, Table } from '../../model/index.ts';
+import { countSpecOf } from '../../model/records/fold_spec.ts';
 import { refuseUnsetPrefix } from '../../front/reads.ts';
 import { rowFilterOf } from '../value_filters.ts';
 import { rangeOf } from './index_range.ts';
-import { openReads, readIndexPage, scanIndex, type IndexQuery } from './index_view.ts';
+import { foldIndex, openReads, readIndexPage, scanIndex, type IndexQuery } from './index_view.ts';
 import { KnownIndexes } from './known_indexes.ts';
 import { ownTable } from '../own_table.ts';
 
 /** A range whose bounds are the first values of the index, written as `[ada, 7]`. */
-type UntypedRange = Pick<
+export type UntypedRange = Pick<
   ScanOptions,
   | 'startInclusive'
   | 'stopInclusive'
@@ -44,6 +45,12 @@ export class UntypedIndex {
   /** Returns the whole rows of the records in the range. */
   scan(range: UntypedRange): Scanner {
     return scanIndex(this.#table, this.#known, this.#name, this.#query(range));
+  }
+
+  /** Returns the number of rows that `scan` would return. */
+  async count(range: UntypedRange): Promise<number> {
+    const query = this.#query(range);
+    return (await foldIndex(this.#table, this.#known, this.#name, query, countSpecOf([]))).count;
   }
 
   /** Returns a page, which ends at the limit or with the record that reaches `bytesMax`. */

@@ -1,12 +1,11 @@
 /** `--index` of `scan` and `count`. */
 import { Option } from 'commander';
-import { UntypedIndex } from '../../../base/records/index.ts';
-import type { Scanner } from '../../../base/model/index.ts';
+import { UntypedIndex, type UntypedRange } from '../../../base/records/index.ts';
 import { scanOptionsOf, type ScanFlags } from '../../options/read_options.ts';
 import type { WhereFlags } from '../../options/where.ts';
 import { CellStyle } from '../../results/cell_output.ts';
 import { hintAtTyped, resultPrinter, type OutputFlags } from '../../results/output_options.ts';
-import type { CliContext, TargetConnection } from '../../runtime/context.ts';
+import type { CliContext } from '../../runtime/context.ts';
 import { TableTypes } from '../../targets/table_types.ts';
 import { withStore, type TargetOptions } from '../../targets/target.ts';
 
@@ -18,20 +17,10 @@ export const indexOption = (): Option =>
     "read in this index's order; bounds are then its values: '[ada, 7]'",
   ).conflicts(['raw', 'batch', 'columns', 'ts', 'timeRange']);
 
-async function openScan(
-  store: TargetConnection,
-  table: string,
-  types: TableTypes,
-  flags: IndexFlags,
-): Promise<Scanner> {
+function rangeOf(types: TableTypes, flags: IndexFlags): UntypedRange {
   const { prefix, start, stop, ...rest } = flags;
   const { prefix: _, ...options } = types.where(scanOptionsOf(rest, types), flags.where);
-  return (await UntypedIndex.open(store, table, flags.index!)).scan({
-    ...options,
-    ...(prefix !== undefined && { prefix }),
-    start,
-    stop,
-  });
+  return { ...options, ...(prefix !== undefined && { prefix }), start, stop };
 }
 
 /** Prints the records as `scan` prints rows. */
@@ -46,7 +35,8 @@ export function printIndexed(
     style.useTypes(types.saved, flags.format, flags.typed ?? false);
     style.expiry = types.expiry;
     const results = resultPrinter(printer, 'scan', style, flags, context.io.env);
-    const scanner = await openScan(store, table, types, flags);
+    const range = rangeOf(types, flags);
+    const scanner = (await UntypedIndex.open(store, table, flags.index!)).scan(range);
     hintAtTyped(context, types.saved, flags);
     let rows = 0;
     results.begin();
@@ -67,14 +57,8 @@ export function printIndexed(
 /** Prints the number of records as `count` does. */
 export function countIndexed(context: CliContext, flags: IndexFlags, table: string): Promise<void> {
   return withStore(context, flags, async (store, printer) => {
-    const scanner = await openScan(
-      store,
-      table,
-      await TableTypes.read(context, store, table),
-      flags,
-    );
-    let count = 0;
-    for (let page; (page = await scanner.nextBatch()).length > 0;) count += page.length;
+    const range = rangeOf(await TableTypes.read(context, store, table), flags);
+    const count = await (await UntypedIndex.open(store, table, flags.index!)).count(range);
     printer.either({ count, table }, `${count} row(s)`);
   });
 }

@@ -58,6 +58,10 @@ export class ResumableScan implements ReleasableScan {
     return this.#filteredBefore + (this.#scanner?.rowsFiltered ?? 0);
   }
 
+  get isInRow(): boolean {
+    return this.#scanner?.isInRow === true;
+  }
+
   /** As `RegionScanner#next`. Also throws SnapshotTooOld and ScannerResetException. */
   next(batch: CellBatch, limits: BatchLimits): SourceState {
     const scanner = this.#scanner ?? this.#resume();

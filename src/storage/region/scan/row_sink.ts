@@ -6,6 +6,8 @@ import type { Result, RowShape } from '../../../base/model/index.ts';
  * A sink must not read from a store, because all instances of `PlainRow` share their state.
  */
 export interface RowSink {
+  /** If set, a scan may leave out the rows whose keys it rules out, and so need not parse them. */
+  readonly keys?: { mayHave(words: DataView, at: number, length: number): boolean } | null;
   /** Adds a whole row that is still in its block. */
   addPlain(row: PlainRow, shape: RowShape): void;
   /** Adds any other row, or a part of one. */

@@ -99,10 +99,12 @@ test.each(['status', 'status desc'])(
       (await index.scan({ ...range, reversed: true, limit: 1 }).toArray())[0].row;
 
     expect(await measure(last({ prefix: ['done'] }))).toEqual(['r1998', 2]);
-    expect(await measure(() => index.count({ prefix: ['done'] }))).toEqual([1000, 1004]);
+    // With a limit, a count looks each record up.
+    const limit = 9999;
+    expect(await measure(() => index.count({ prefix: ['done'], limit }))).toEqual([1000, 1004]);
     // Without a prefix, a read skips the spare entries of a status once it has met them.
     expect(await measure(last({}))).toEqual([first === 'status' ? 'r1999' : 'r1998', 5]);
-    const [count, read] = await measure(() => index.count());
+    const [count, read] = await measure(() => index.count({ limit }));
     expect(count).toBe(2000);
     expect(read).toBeLessThanOrEqual(2000 + 2 * 256 + 12);
   },
