@@ -10,6 +10,7 @@ import { CONNECTION_LOGGERS } from '../base/front/index.ts';
 import { checkTransactionKnobs } from '../core/txn/index.ts';
 import { BackupSchedule } from '../tools/backup/index.ts';
 import { checkHolderBackup } from './holder_backup.ts';
+import { LocalTransactions } from './local_transactions.ts';
 import { Membership } from './membership.ts';
 import { Secondaries } from './secondaries.ts';
 import {
@@ -36,8 +37,8 @@ export interface SharedOptions extends Omit<StoreOptions, (typeof ONLY_FOR_OPEN)
   /** How long the open, or an operation, waits for a holder in another process. Default 180,000. */
   readonly timeoutMs?: number;
   /**
-   * Whether this caller answers its reads from the holder's files once it reads much. The results
-   * are the same, and its own `blockCacheBytes` and `memstoreBytes` bound the memory. Default true.
+   * Whether this caller answers its reads, and runs its transactions, on the holder's files once it
+   * reads much. The results are the same, and its own `blockCacheBytes` and `memstoreBytes` bound the memory. Default true.
    */
   readonly localReads?: boolean;
 }
@@ -82,7 +83,9 @@ export async function openShared(
   const followLinks = (name: string): string =>
     (name === to?.replace(/\/+$/, '') ? realTo : null) ?? followAbove(name);
   const secondaries = localReads ? new Secondaries(env, path, held, localReads === EAGER) : null;
-  const membership = new Membership(path, followLinks, held, env, secondaries);
+  const transactions =
+    secondaries && new LocalTransactions(secondaries, env.timers, localReads === EAGER);
+  const membership = new Membership(path, followLinks, held, env, secondaries, transactions);
   const [serverId] = await Promise.all([membership.join(timeoutMs), resolving]);
   const connection = new FolderConnection(
     membership,

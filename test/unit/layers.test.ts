@@ -279,7 +279,9 @@ describe('layers', () => {
   test('server reaches the engine only through RegionService', () => {
     // Types that the service hands out, pure functions of them, and `openEngine` for the system tables.
     const allowed = `RegionService TableState PastHold ReadMoment PutGroup ResultBudget Logger
-      EmbeddedConnection EmbeddedScanner Caller openEngine oneRowOf middleRow`.split(/\s+/);
+      EmbeddedConnection EmbeddedScanner Caller GroupCommitter openEngine oneRowOf middleRow`.split(
+      /\s+/,
+    );
     const files = filesIn('server');
     expect(engineFilesUsedBy('server')).toEqual(['core/engine/index.ts']);
     const names = files

@@ -3,7 +3,7 @@ import type { StoreConnection } from '../../embedded/index.ts';
 import { IllegalArgumentException, requireText, shown } from '../../base/model/index.ts';
 import type { Bytes, ReadOptions, ScanOptions, TransactionName } from '../../base/model/index.ts';
 import { AccessDeniedException } from '../errors.ts';
-import { ADMIN, CONNECTION, SESSION, TRANSACTIONS, XA, callMethod } from './methods.ts';
+import { ADMIN, CONNECTION, GROUPS, SESSION, TRANSACTIONS, XA, callMethod } from './methods.ts';
 import type { ClientSession, SessionDependencies } from './session.ts';
 
 /**
@@ -20,6 +20,7 @@ export function dispatch(
   const { connection } = deps;
   switch (kind) {
     case 'session':
+      if (GROUPS.has(method)) return callMethod(session.groups, GROUPS, method, args);
       return callMethod(session, SESSION, method, args);
     case 'admin':
       if (method === 'bulkLoad')

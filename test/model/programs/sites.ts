@@ -33,6 +33,7 @@ export abstract class Site {
   /** Programs use the first. Concurrent transactions use a second too, where there can be one. */
   connections: Db[] = [];
   readonly isRemote: boolean = true;
+  readonly mayRunLocally: boolean = false;
   /** The reads that its closed connections have answered from a holder's files. */
   localReadCount = 0;
   protected readonly setting: Setting;
@@ -125,6 +126,7 @@ class Embedded extends Site {
 }
 
 class Shared extends Site {
+  override readonly mayRunLocally = true;
   protected readonly callerOptions: SharedOptions = {};
   #isWeak = false;
 

@@ -16,6 +16,7 @@ import type { Range, RowOperation, TransactStep, WorkStep } from './program.ts';
 const SAFE_LABEL = 300;
 /** Writes past `tx` go to rows after this key, which no scan of a transaction reaches. */
 const OUTSIDE = 'x';
+const LOCAL_RUNS_MAX = 4;
 const WRONG_REGION = { error: 'WrongRegionException' };
 
 /** What the attempts of one transaction have done outside it. */
@@ -60,13 +61,18 @@ export async function runTransaction(context: Context, step: TransactStep) {
   const last = attempts.at(-1);
   // Only the server may say that a family is missing, so the work runs again to get that error.
   const mayRerun = context.site.isRemote && step.work.some(writesToMissingFamily);
-  const orRerun = (counts: number[]) => (mayRerun ? [...counts, counts.at(-1)! + 1] : counts);
+  // On a secondary, the work may run up to four more times.
+  const extraRuns = Number(mayRerun) + (context.site.mayRunLocally ? LOCAL_RUNS_MAX : 0);
+  const orRerun = (counts: number[], extra = extraRuns) => [
+    ...counts,
+    ...Array.from({ length: extra }, (_, i) => counts.at(-1)! + 1 + i),
+  ];
 
   if (effects.invalidations > 0) {
     expectOneOf(
       'writes that invalidated their own transaction',
       effects.invalidations,
-      orRerun([1]),
+      orRerun([1], Number(mayRerun) + Number(context.site.mayRunLocally)),
     );
     expectOneOf('failure of an invalidated transaction', 'error' in outcome, [true]);
     expectOneOf('attempts of an invalidated transaction', attempts.length, orRerun([1, 2]));

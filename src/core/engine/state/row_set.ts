@@ -1,5 +1,5 @@
 /** Sets of rows and ranges that a transaction has read, written or had a conflict on. */
-import { compareBytes } from '../../../base/cell/index.ts';
+import { compareBytes, mapKeyOf } from '../../../base/cell/index.ts';
 import { RowKeys } from '../../../base/front/index.ts';
 import type { SortedRows } from './sorted_rows.ts';
 import type { TableState } from './table_state.ts';
@@ -17,6 +17,16 @@ export interface ScannedRange extends RowRange {
   /** If set, the conflict test counts only these rows of the range. */
   readonly only?: SortedRows;
 }
+
+/** Returns the range of a scan, which may narrow it afterwards. */
+export const rangeOf = (
+  from: Uint8Array,
+  to: Uint8Array,
+): { from: Uint8Array; to: Uint8Array; readonly key: string } => ({
+  from,
+  to,
+  key: `${mapKeyOf(from)} ${mapKeyOf(to)}`,
+});
 
 /** Rows and ranges of one table. */
 export class RowSet extends RowKeys {

@@ -1,0 +1,302 @@
+/**
+ * Commits the transactions that another process has run on a secondary (`local_run.ts`). Those of a
+ * group have read one snapshot, and each has seen the writes of those before it.
+ *
+ * The snapshot needs no pin. While its offer stands, nothing has been installed, so every later cell
+ * is in a memstore and the conflict test is exact at once. A member that passes it has read what it
+ * would read now. It then becomes an ordinary attempt, which decides on timestamps, sums and indexes.
+ */
+import { highOf, lowOf, mapKeyOf } from '../../../base/cell/index.ts';
+import type { GroupSnapshot, StandInRead } from '../../../base/front/index.ts';
+import { Mistakes } from '../../../base/model/index.ts';
+import { malformedPacked } from '../../../base/mutation/index.ts';
+import { NO_SCOPE, afterMicrotasks, toError, within } from '../../../io/index.ts';
+import type { Contender } from '../commit/turns.ts';
+import { ConflictTest } from '../read/conflict_test.ts';
+import type { RegionServer } from '../region_server.ts';
+import { checkUserTable } from '../state/catalog.ts';
+import { rowSetOf } from '../state/row_set.ts';
+import type { TableRows } from '../state/row_set.ts';
+import type { TableState } from '../state/table_state.ts';
+import { Attempt } from './attempt.ts';
+import type { CommitOutcome } from './attempt.ts';
+import {
+  GROUP_BYTES,
+  GROUP_MEMBERS_MAX,
+  dependsOn,
+  hasWrites,
+  readMember,
+} from './group_member.ts';
+import type { GroupAnswer, Verdict } from './group_member.ts';
+import { readInStead } from './stand_in.ts';
+
+/** A group waits so long for a member's commit or for a turn, since that delays its other members. */
+const SHORT_WAIT_MS = 5;
+/** The wait for a turn if all have lost. Otherwise each would use up its runs, and take a turn alone. */
+const TURN_WAIT_MS = 2000;
+const REQUEST = { region: null, isSnapshot: false, attemptsMax: 1, mistakes: Mistakes.IGNORED };
+
+/** A member on its way through the holder. */
+interface Entry {
+  readonly member: ReturnType<typeof readMember>;
+  /** The table of each use. */
+  tables: readonly TableState[];
+  /** The rows and ranges that it has read, and others have written. */
+  conflicts: TableRows | null;
+  /** Its commit is applied, or it has nothing to write. */
+  isApplied: boolean;
+  verdict: Verdict;
+  /** Never rejects. */
+  ended: Promise<Verdict> | null;
+}
+
+/** The groups of one client. */
+export class GroupCommitter {
+  readonly #engine: RegionServer;
+  readonly #durability: number;
+  readonly #session: object;
+  /** The members that were answered with `waiting`, by the `mapKeyOf` of their nonce. */
+  readonly #waiting = new Map<string, Promise<Verdict>>();
+  #turn: Contender | null = null;
+  #isClosed = false;
+
+  constructor(engine: RegionServer, durability: number, session: object) {
+    this.#engine = engine;
+    this.#durability = durability;
+    this.#session = session;
+  }
+
+  /**
+   * Commits packed members in their order. With `takesTurn` the group ends the client's turn, and
+   * asks for one if members have lost. Throws IllegalArgumentException before any commit.
+   */
+  commit(
+    at: GroupSnapshot,
+    packed: readonly Uint8Array[],
+    takesTurn: boolean,
+  ): Promise<GroupAnswer> {
+    return this.#engine.track(() => this.#commit(at, packed, takesTurn));
+  }
+
+  async #commit(
+    snapshot: GroupSnapshot,
+    packed: readonly Uint8Array[],
+    takesTurn: boolean,
+  ): Promise<GroupAnswer> {
+    const bytes = packed.reduce((sum, { length }) => sum + length, 0);
+    if (packed.length > GROUP_MEMBERS_MAX || bytes > 2 * GROUP_BYTES)
+      throw malformedPacked('the group is too large');
+    const { turns, readPoint, env } = this.#engine;
+    const own = takesTurn ? this.#turn : null;
+    const age = turns.nextAge();
+    const next = turns.contend(age, NO_SCOPE, { id: `group ${age}`, session: this.#session });
+    const group = new GroupCommit(this.#engine, snapshot, this.#durability, { own, next });
+    const entries = await group.commit(packed);
+    const applied = entries.filter(({ isApplied }) => isApplied);
+    // It joins the queues before its last turn ends, as a single transaction does.
+    const turn = takesTurn && next.keys.size > 0 ? turns.take(next).then(() => true) : null;
+    if (own !== null) turns.end(own);
+    const waitMs = applied.length > 0 ? SHORT_WAIT_MS : TURN_WAIT_MS;
+    const hasTurn = turn !== null && (await within(env.timers, waitMs, turn, false));
+    if (hasTurn && !this.#isClosed) this.#keepTurn(next);
+    else turns.end(next);
+    const ends: Promise<unknown>[] = applied.map(({ ended }) => ended!);
+    // The next snapshot must show the commits that members have lost to.
+    if (applied.length < entries.length) ends.push(readPoint.whenReadable(null).catch(() => null));
+    await Promise.all(ends);
+    for (const { member, verdict, ended } of entries)
+      if (verdict === 'waiting') this.#waiting.set(mapKeyOf(member.nonce), ended!);
+    return [entries.map(({ verdict }) => verdict), hasTurn];
+  }
+
+  /** Returns the end of a member that was `waiting`, also on an earlier socket or in an earlier holder. */
+  waitFor(nonce: Uint8Array): Promise<Verdict> {
+    const { nonces, rows } = this.#engine;
+    const ended = this.#waiting.get(mapKeyOf(nonce));
+    this.#waiting.delete(mapKeyOf(nonce));
+    const repeat = (tso: bigint): Promise<bigint> => rows.acknowledged(tso).then(() => tso);
+    return this.#engine.track(
+      () => ended ?? nonces.once<Verdict>(nonce, async () => 'stale', repeat),
+    );
+  }
+
+  /** As `readInStead`. */
+  read(at: Omit<GroupSnapshot, 'offerId'>, read: StandInRead): Promise<unknown> {
+    return this.#engine.track(() => readInStead(this.#engine, at, read));
+  }
+
+  #keepTurn(turn: Contender | null): void {
+    if (this.#turn !== null) this.#engine.turns.end(this.#turn);
+    this.#turn = turn;
+  }
+
+  /** Ends the client's turn. */
+  close(): void {
+    this.#isClosed = true;
+    this.#keepTurn(null);
+  }
+}
+
+/** Begins the commits of one group. */
+class GroupCommit {
+  readonly #engine: RegionServer;
+  readonly #snapshot: GroupSnapshot;
+  readonly #durability: number;
+  /** The turn that the group has, and the one for the members that lose. */
+  readonly #turns: { readonly own: Contender | null; readonly next: Contender };
+  /** The rows of the members that have been passed without a commit. */
+  readonly #unwritten: TableRows = new Map();
+  #entries: Entry[] = [];
+  /** The index of the member that is committing. */
+  #at = 0;
+  /** The later members were tested against all commits up to this one, except those of the group. */
+  #testedTso: bigint;
+
+  constructor(
+    engine: RegionServer,
+    snapshot: GroupSnapshot,
+    durability: number,
+    turns: { readonly own: Contender | null; readonly next: Contender },
+  ) {
+    this.#engine = engine;
+    this.#snapshot = snapshot;
+    this.#durability = durability;
+    this.#turns = turns;
+    this.#testedTso = snapshot.tso;
+  }
+
+  /** Returns the members when each is applied, has ended, or has been passed over. */
+  async commit(packed: readonly Uint8Array[]): Promise<readonly Entry[]> {
+    const { env, nonces, rows } = this.#engine;
+    const entries = (this.#entries = packed.map((bytes) => this.#read(bytes)));
+    addIndexedRows(entries);
+    const repeat = (tso: bigint): Promise<bigint> => rows.acknowledged(tso).then(() => tso);
+    let hasWaited = false;
+    for (; this.#at < entries.length; this.#at++) {
+      const entry = entries[this.#at]!;
+      this.#testFrom(this.#at);
+      const loss = this.#findLoss(entry);
+      let onApplied = (): void => undefined;
+      const first = async (): Promise<Verdict> => loss ?? this.#attempt(entry, () => onApplied());
+      const end = (verdict: Verdict): Verdict => (entry.verdict = verdict);
+      entry.ended = nonces
+        .once(entry.member.nonce, first, repeat)
+        .then(end, (error) => end(toError(error)));
+      if (!entry.isApplied) {
+        // Later members may have read its writes. A replace, for example, takes a few microtasks.
+        const settled = new Promise<boolean>((resolve) => {
+          onApplied = () => resolve(true);
+          void entry.ended!.then(onApplied);
+        });
+        if (hasWaited || loss !== null) await Promise.race([settled, afterMicrotasks()]);
+        else hasWaited = !(await within(env.timers, SHORT_WAIT_MS, settled, false));
+      }
+      if (!entry.isApplied) this.#passOver(entry);
+    }
+    return entries;
+  }
+
+  /** The bytes are copied, because a member that waits and a turn outlast the call. */
+  #read(bytes: Uint8Array): Entry {
+    const { catalog, head } = this.#engine;
+    const member = readMember(Buffer.from(bytes));
+    const tableOf = ({ tableId }: { readonly tableId: number }): TableState => {
+      const table = catalog.byId(tableId);
+      if (!table) throw malformedPacked(`no table has the id ${tableId}`);
+      return catalog.writable(checkUserTable(table.name));
+    };
+    const tables = head.isOffered(this.#snapshot.offerId) ? member.uses.map(tableOf) : [];
+    return { member, tables, conflicts: null, isApplied: false, verdict: 'waiting', ended: null };
+  }
+
+  /** Tests members against the commits since the last test. Call it before each commit of the group. */
+  #testFrom(index: number): void {
+    const { appliedTso } = this.#engine.readPoint;
+    if (appliedTso === this.#testedTso) return;
+    const [high, low] = [highOf(this.#testedTso), lowOf(this.#testedTso)];
+    this.#testedTso = appliedTso;
+    for (const entry of this.#entries.slice(index)) {
+      const read = new Map(entry.tables.map((table, i) => [table, entry.member.uses[i]!.read]));
+      const test = new ConflictTest(this.#engine, read, high, low);
+      if (!test.findsNoneInMemory()) entry.conflicts ??= test.found;
+    }
+  }
+
+  #findLoss({ member, tables, conflicts }: Entry): Verdict {
+    const engine = this.#engine;
+    if (!engine.head.isOffered(this.#snapshot.offerId)) return 'stale';
+    // A change that holds the write barrier may have its TSO, and not yet have installed its files.
+    if (tables.some(({ gate }) => gate !== null)) return 'stale';
+    if (conflicts !== null) return 'conflict';
+    const missesWrite = (table: TableState, i: number): boolean =>
+      dependsOn(member.uses[i]!, this.#unwritten.get(table)?.list ?? []);
+    return this.#unwritten.size > 0 && tables.some(missesWrite) ? 'again' : null;
+  }
+
+  #passOver({ member, tables, conflicts, verdict }: Entry): void {
+    const written: TableRows = new Map();
+    for (const [i, table] of tables.entries()) {
+      for (const { row } of member.uses[i]!.writes)
+        for (const sets of [written, this.#unwritten]) rowSetOf(sets, table).add(row);
+    }
+    // Only a writer runs on its secondary again.
+    if (!hasWrites(member) || (verdict !== 'conflict' && verdict !== 'again')) return;
+    this.#turns.next.reserve(written);
+    if (conflicts === null) return;
+    this.#turns.next.lose(conflicts);
+    this.#engine.transactConflicts++;
+  }
+
+  /** Makes the member's writes again, and commits them. Throws as `Attempt#commit` does. */
+  async #attempt(entry: Entry, onApplied: () => void): Promise<Verdict> {
+    const { turns } = this.#engine;
+    const { durability, label, nonce, uses, hidden } = entry.member;
+    const index = this.#at;
+    const caller = { durability: this.#durability, replayMs: this.#snapshot.nowMs };
+    const attempt = new Attempt(this.#engine, { ...REQUEST, durability, label, nonce }, caller);
+    const mayCommit = (): boolean => {
+      if (index === this.#at) this.#testFrom(index + 1);
+      if (!turns.hasTurns) return true;
+      const keys = turns.findBlocking(attempt.written, this.#turns.own, NO_SCOPE);
+      for (const key of keys) this.#turns.next.keys.add(key);
+      return keys.length === 0;
+    };
+    try {
+      const views = entry.tables.map((table, i) => attempt.open(table, null, uses[i]!.read));
+      try {
+        for (const [i, view] of views.entries()) {
+          const wait = view.replay(uses[i]!.writes);
+          if (wait !== null) await wait;
+        }
+      } catch {
+        // The work must get this error from its operation, where it can handle it.
+        return 'stale';
+      }
+      let end: CommitOutcome | null | Promise<CommitOutcome | null> = attempt.commit(mayCommit);
+      if (end instanceof Promise) end = await end;
+      if (end === null || end.state === 'lost') return 'again';
+      const { tso } = end;
+      if (index === this.#at && tso !== null) this.#testedTso = tso;
+      entry.isApplied = true;
+      onApplied();
+      await attempt.acknowledged(tso);
+      return tso !== null && hidden.length > 0 ? { tso, hidden } : tso;
+    } finally {
+      attempt.release();
+    }
+  }
+}
+
+/**
+ * The entries that a member has read come from the records as the earlier members have left them. So
+ * even a blind write of such a record must lose to another commit of it, and take the reader along.
+ */
+function addIndexedRows(entries: readonly Entry[]): void {
+  const indexed = new Set<number>();
+  for (const { member } of entries.toReversed()) {
+    for (const { tableId, read, readsEntries, writes } of member.uses) {
+      if (indexed.has(tableId)) for (const { row } of writes) read.add(row);
+      if (readsEntries) indexed.add(tableId);
+    }
+  }
+}
