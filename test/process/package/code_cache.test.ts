@@ -4,6 +4,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import fs from 'fs-extra';
 import { expect, test } from 'vitest';
+import { startServer } from '../../../src/index.ts';
 import { ROOT } from '../../support/pages.ts';
 import { scratchFolder } from '../../support/processes.ts';
 
@@ -44,16 +45,22 @@ function install() {
   return { bundle, run, runTest, cache, mainCode };
 }
 
-test('only cellardb/testing writes it, and twenty workers that start at once write it whole', async () => {
+test('twenty processes that close at once write it whole, and the first four in turn add to it', async () => {
   const { run, runTest, cache, mainCode } = install();
-  const plain = await run();
+  const plain = await run({ env: { ...process.env, CELLAR_BUNDLE: 'off' } });
   expect([plain, cache()]).toMatchObject([{ value: 'stored', isRequired: true }, []]);
-  const results = await Promise.all(Array.from({ length: 20 }, () => runTest()));
-  for (const result of results) expect({ ...result, isRequired: true }).toEqual(plain);
+  const results = await Promise.all(Array.from({ length: 20 }, () => run()));
+  expect(results).toEqual(Array(20).fill({ ...plain, isRequired: false }));
   expect(cache().filter((name) => !/^core.*\.code$/.test(name))).toEqual([]);
-  const { ino } = fs.statSync(mainCode());
-  expect([await run(), await runTest()]).toEqual(Array(2).fill({ ...plain, isRequired: false }));
-  expect(fs.statSync(mainCode()).ino).toBe(ino);
+
+  fs.rmSync(mainCode());
+  const writes = [];
+  for (let count = 0; count < 6; count++) {
+    await run();
+    writes.push(fs.statSync(mainCode()).mtimeMs > 0);
+    fs.utimesSync(mainCode(), 0, 0);
+  }
+  expect(writes).toEqual([true, true, true, true, false, false]);
 
   const env = { ...process.env, NODE_V8_COVERAGE: scratchFolder() };
   for (const tool of [
@@ -68,7 +75,7 @@ test('only cellardb/testing writes it, and twenty workers that start at once wri
 });
 
 test('it serves a process with other V8 flags, and stays for those without', async () => {
-  const { bundle, run, runTest } = install();
+  const { run, runTest } = install();
   const spy = path.join(scratchFolder(), 'spy.cjs');
   fs.writeFileSync(
     spy,
@@ -84,21 +91,15 @@ test('it serves a process with other V8 flags, and stays for those without', asy
   for (const flags of variants) await runTest({ flags });
   for (const flags of variants)
     expect((await run({ flags: [...flags, '-r', spy] })).isRequired).toBe(false);
-
-  // No child can repeat this flag, so the lock stays, and spares the next files the attempt.
-  fs.writeFileSync(spy, `require('v8').setFlagsFromString('--expose-gc');`);
-  expect((await runTest({ flags: ['-r', spy] })).value).toBe('stored');
-  expect(fs.existsSync(path.join(bundle, 'compiling.code'))).toBe(true);
 });
 
-test('the process that writes it does not run what NODE_OPTIONS preloads', async () => {
-  const { runTest, mainCode } = install();
-  const preload = path.join(scratchFolder(), 'preload.cjs');
-  fs.writeFileSync(preload, `require('fs').appendFileSync(__filename + '.runs', 'run ');`);
-  const NODE_OPTIONS = `--require "${preload}" --max-old-space-size=999`;
-  await runTest({ env: { ...process.env, NODE_OPTIONS } });
-  expect(fs.readFileSync(`${preload}.runs`, 'utf8')).toBe('run ');
-  expect(fs.existsSync(mainCode())).toBe(true);
+test("a client's close writes it too", async () => {
+  const { bundle, mainCode } = install();
+  await using server = await startServer({ port: 0 });
+  const program = `require(process.argv[1]).connect(process.argv[2]).then((db) => db.close())`;
+  const args = ['-e', program, `${bundle}/library.cjs`, `hbase+rpc://${server.addresses.rpc}`];
+  await promisify(execFile)(process.execPath, args);
+  expect(fs.statSync(mainCode()).size).toBeGreaterThan(0);
 });
 
 test('a damaged or stale cache is not used, and is written again', async () => {
@@ -118,17 +119,13 @@ test('a damaged or stale cache is not used, and is written again', async () => {
   expect((await run()).message).toBe("Table 'none' was not FOUND");
 });
 
-test('the lock of a killed process ends, and a read-only package works without a cache', async () => {
+test('a package that cannot be written works without a cache', async () => {
   const { bundle, runTest, cache } = install();
   fs.chmodSync(bundle, 0o555);
   const result = await runTest(process.getuid() === 0 ? { uid: 65_534 } : {}).finally(() =>
     fs.chmodSync(bundle, 0o755),
   );
   expect([result.value, cache()]).toEqual(['stored', []]);
-
-  const lock = path.join(bundle, 'compiling.code');
-  fs.mkdirSync(lock);
-  fs.utimesSync(lock, 0, 0);
-  await runTest();
-  expect([fs.existsSync(lock), (await runTest()).isRequired]).toEqual([false, false]);
+  const flags = ['--permission', '--allow-fs-read=*', '--allow-worker', '--no-warnings'];
+  expect([(await runTest({ flags })).value, cache()]).toEqual(['stored', []]);
 });

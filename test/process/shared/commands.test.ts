@@ -195,7 +195,9 @@ test('answerCommands: false refuses the commands', async () => {
 
 test('a program loads and listens to nothing until it is asked, and then still exits', async () => {
   const cwd = scratchFolder();
-  const program = await startProgram(cwd);
+  // A part that runs from the code cache does not show in `require.cache`.
+  const env = { ...process.env, CELLAR_BUNDLE: 'off' };
+  const program = await startProgram(cwd, undefined, { env });
   const hasServer = `Object.keys(require.cache).some((file) => file.endsWith('core.server.cjs'))`;
   await program.ask('new Promise((wake) => setTimeout(wake, 2500))');
   expect([await program.ask(hasServer), existsSync(`${cwd}/db/tmp/program.json`)]).toEqual([
