@@ -5,7 +5,7 @@ import type { ClientSession } from './session.ts';
 
 const LONG_POLLS = methodNames('feedNext feedWait taskNext');
 /** The methods whose first or second argument is a table's name or descriptor. */
-const TABLE_FIRST = methodNames(`scanOpen reporting files regions createTable alterTable
+const TABLE_FIRST = methodNames(`scanOpen files regions createTable alterTable
   addFamily modifyFamily dropFamily enableTable disableTable isEnabled truncateTable dropTable
   tableExists describeTable flush compact bulkLoad split mergeRegions normalize vacuum
   commitRecords`);
@@ -27,7 +27,7 @@ export function nameCall(session: ClientSession, call: Call): Partial<RpcAnswer>
   const operation = METHODS.has(method) ? (method as string) : 'unknown';
   const table = call.table ?? findTable(session, call);
   if (typeof table !== 'string') return { operation };
-  const inner = method === 'reporting' ? args[1] : method === 'transactCall' ? args[3] : null;
+  const inner = method === 'transactCall' ? args[3] : null;
   return typeof inner === 'string' ? { operation, table, inner } : { operation, table };
 }
 

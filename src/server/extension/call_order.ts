@@ -42,7 +42,7 @@ export class CallOrder {
    * was the last to get here. The RPC layer may have refused that one for its size.
    */
   checkFollows(number: unknown, follows: unknown): void {
-    if (follows !== undefined && follows !== 0 && follows !== this.#lastNumber) {
+    if (follows !== 0 && follows !== this.#lastNumber) {
       throw new RemoteException('CallDroppedException', 'the call before this one was not run');
     }
     this.#lastNumber = number;

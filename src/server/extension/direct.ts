@@ -7,9 +7,10 @@ import { ConnectionException } from '../../protocol/client/index.ts';
 import type { LocalCall } from '../../protocol/client/index.ts';
 import { toError } from '../../io/index.ts';
 import { dispatch } from './dispatch.ts';
-import { TABLE, callMethod } from './methods.ts';
+import { OWN_TABLE, callMethod } from './methods.ts';
 import { ClientSession, createResources } from './session.ts';
 import type { SessionDependencies } from './session.ts';
+import { callWrites } from './writes.ts';
 
 /** `checkRead` throws for a read that could not be sent to another holder. */
 type TransactArguments = [
@@ -31,14 +32,11 @@ export class DirectSession {
   }
 
   /** Begins the method before it returns, as an embedded store does. */
-  readonly call: LocalCall = (target, method, args) => {
+  readonly call: LocalCall = (target, method, args, onPart) => {
     if (method === 'transactHere') return this.#transact(...(args as TransactArguments));
     let result: unknown;
     try {
-      result =
-        target[0] === 'table'
-          ? callMethod(this.#session.caller.table(target[1]), TABLE, method, args)
-          : dispatch(this.#deps, this.#session, target[0], method, args);
+      result = this.#begin(target, method, args, onPart);
     } catch (error) {
       return Promise.reject(toError(error));
     }
@@ -47,6 +45,14 @@ export class DirectSession {
     answer.then(this.#onEnd, this.#onEnd);
     return answer;
   };
+
+  #begin(...[[kind, table], method, args, onPart]: Parameters<LocalCall>): unknown {
+    const session = this.#session;
+    if (kind === 'table') return callMethod(session.caller.table(table), OWN_TABLE, method, args);
+    if (kind !== 'writes') return dispatch(this.#deps, session, kind, method, args);
+    const parts = { expect: (): void => undefined, send: (part: unknown) => onPart!(part) };
+    return callWrites(session, { table, method, args }, parts, true);
+  }
 
   /**
    * Runs the work on the engine, as `open` does. `close` does not wait for work, which may itself wait

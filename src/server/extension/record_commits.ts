@@ -1,10 +1,11 @@
 /** Commits a client's list of writes of expiring records, each at most once. */
-import { toRequest, writeQueueOf } from '../../base/front/index.ts';
-import { IllegalArgumentException, requireArray, requireObject } from '../../base/model/index.ts';
-import type { Operation, OperationOutcome, PortableTable } from '../../base/model/index.ts';
+import { writeQueueOf } from '../../base/front/index.ts';
+import { requireArray, requireObject } from '../../base/model/index.ts';
+import type { OperationOutcome, PortableTable } from '../../base/model/index.ts';
 import { RecordPresence, commitInOrder, readOutcomes } from '../../base/records/index.ts';
 import type { RecordCommit } from '../../base/records/index.ts';
 import type { StoreConnection } from '../../embedded/index.ts';
+import { unpackMutations } from '../../protocol/wire/extension/index.ts';
 import type { SentRecordCommit } from '../../protocol/wire/extension/index.ts';
 
 /**
@@ -30,17 +31,11 @@ export function commitRecords(
 
 function toCommit(sent: SentRecordCommit): RecordCommit {
   requireObject(sent, 'The write of a record');
-  const { rule, operations, renews, isGuarded, presence, nonce } = sent;
+  const { rule, renews, isGuarded, presence, nonce } = sent;
   requireObject(rule, 'The expiry of a record');
   requireArray(rule.maps, 'The maps of a record');
   if (presence) requireArray(presence, 'The test of a record');
-  requireArray(operations, 'The operations of a record');
-  const mutations = operations.flatMap((one) => {
-    const request = toRequest(one as Operation);
-    return request.kind === 'single' ? request.mutations : [];
-  });
-  if (mutations.length === 0 || mutations.length !== operations.length)
-    throw new IllegalArgumentException('The write of a record takes one or more mutations');
+  const mutations = unpackMutations(sent.mutations);
   const test = presence ? new RecordPresence(...presence) : null;
   return { rule, mutations, renews, isGuarded, presence: test, nonce };
 }

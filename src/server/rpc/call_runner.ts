@@ -6,7 +6,7 @@ import type { ConnectionContext } from './context.ts';
 import { RemoteException, exceptionOf } from './exceptions.ts';
 import type { FrameOutput } from './frame_output.ts';
 import type { Session } from './handshake.ts';
-import type { RpcAnswer, RpcCall, RpcMethod } from './service.ts';
+import type { PartResponder, RpcAnswer, RpcCall, RpcMethod } from './service.ts';
 
 /** The connection, as its calls see it. */
 interface CallHost {
@@ -24,7 +24,7 @@ interface CallHost {
 /** The shortest timeout of a call. HBase: hbase.ipc.min.client.request.timeout. */
 const TIMEOUT_MS_MIN = 20;
 
-export class CallRunner {
+export class CallRunner implements PartResponder {
   /** Calls that are not answered yet. */
   count = 0;
   /** Those of them that are gets. */
@@ -87,7 +87,7 @@ export class CallRunner {
         );
       }
       const run = this.#methodOf(method);
-      call = this.#callOf(frame, paramAt, deadlineMs);
+      call = this.#callOf(frame, paramAt, deadlineMs, startMs);
       answer = run(call);
     } catch (error) {
       this.#record(method, call, startMs, null);
@@ -102,6 +102,21 @@ export class CallRunner {
       this.#answered(callId, answer);
       this.#done(context.budget.callBytes - before);
     }
+  }
+
+  addCalls(count: number): void {
+    const { budget } = this.#context;
+    this.count += count;
+    budget.callCount += count;
+    if (count > 0) return;
+    budget.wake();
+    this.#host.onCallEnded();
+  }
+
+  answerPart(call: RpcCall, answer: RpcAnswer): void {
+    this.#record('', call, call.startMs!, answer);
+    this.#answered(call.id!, answer);
+    this.#host.onLateResponse();
   }
 
   /** Reads the request header, and returns the offset after it. `isStart`: the frame is cut off. */
@@ -129,11 +144,16 @@ export class CallRunner {
     const isKnown = call !== null || this.#session.service.methods.has(method);
     const operation = answer?.operation ?? (isKnown ? method : 'unknown');
     const hasFailed = answer === null || answer.hasFailed === true;
-    if (!requests.count('rpc', durationMs, operation, hasFailed)) return;
+    const count = answer?.outcomes?.count ?? 1;
+    const failures = answer?.outcomes?.failures ?? Number(hasFailed);
+    let slow = 0;
+    for (let i = 0; i < count; i++)
+      if (requests.count('rpc', durationMs, operation, i < failures)) slow++;
+    if (slow === 0) return;
     const { remoteAddress: client, remotePort: clientPort, user } = this.#session.peer;
     const region = call === null ? null : regionOfCall(method, call.param);
     const place = region ?? { table: answer?.table ?? null };
-    requests.addSlow({
+    const request = {
       protocol: 'rpc',
       operation: answer?.inner === undefined ? operation : `${operation} ${answer.inner}`,
       ...place,
@@ -141,7 +161,8 @@ export class CallRunner {
       clientPort,
       user,
       durationMs,
-    });
+    } as const;
+    for (; slow > 0; slow--) requests.addSlow(request);
   }
 
   /** Returns the monotonic time until which the client waits, or Infinity if it names none. */
@@ -162,7 +183,7 @@ export class CallRunner {
     return method;
   }
 
-  #callOf(frame: Uint8Array, paramAt: number, deadlineMs: number): RpcCall {
+  #callOf(frame: Uint8Array, paramAt: number, deadlineMs: number, startMs: number): RpcCall {
     const header = this.#header;
     if (!header.hasParam) {
       throw new RemoteException('DoNotRetryIOException', 'a request without a message');
@@ -187,6 +208,9 @@ export class CallRunner {
       peer: this.#session.peer,
       budget: this.#context.budget,
       isGet: false,
+      responder: this,
+      id: header.callId,
+      startMs,
     };
   }
 

@@ -119,7 +119,7 @@ test("a server's slow log names the table and the call", async () => {
   expect(new Set(named.map(({ operation }) => operation))).toEqual(
     new Set([
       'createTable',
-      'reporting put',
+      'put',
       'scanOpen',
       'scanNext',
       'transactCall scan',

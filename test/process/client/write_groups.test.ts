@@ -204,7 +204,7 @@ test('the commits of a large record do not pile up in the memory of transactions
   expect(heldMax).toBeLessThan(6_000_000);
 });
 
-test.each([{ rule: {} }, { presence: 5 }, { operations: [] }])(
+test.each([{ rule: {} }, { presence: 5 }, { mutations: new Uint8Array(0) }])(
   'a list with %j is refused as a whole',
   async (wrong) => {
     const { table } = await start('connect', 'none');

@@ -4,12 +4,13 @@
  * each. Everything else runs as it would alone. All operations begin before the call returns, so no
  * later call overtakes one. With a unique index they keep their order across rows too (`BatchOrder`).
  */
-import { failed, toRequest } from '../../../base/front/index.ts';
-import type { GetRequest, WriteRequest } from '../../../base/front/index.ts';
+import { isError } from '../../../io/index.ts';
+import { WriteRequest, failed, toRequest } from '../../../base/front/index.ts';
+import type { BatchRequest, GetRequest } from '../../../base/front/index.ts';
 import { mapKeyOf } from '../../../base/cell/index.ts';
 import { toRow } from '../../../base/model/index.ts';
 import type { Mutation, Operation, OperationOutcome, Result } from '../../../base/model/index.ts';
-import { FSYNC_WAL, rowOf } from '../../../base/mutation/index.ts';
+import { FSYNC_WAL, isDelta, isReplacement, rowOf } from '../../../base/mutation/index.ts';
 import type { CommitOptions } from '../commit/commit_queue.ts';
 import type { Timing } from '../commit/row_times.ts';
 import type { WriteDependencies } from '../write/dependencies.ts';
@@ -21,14 +22,28 @@ interface OperationResult {
   readonly processed?: boolean;
 }
 
+/** A client's operation, which the server has checked, or the error for which it fails alone. */
+export type SentOperation = BatchRequest | Error;
+
+/** How a batch reads its operations. */
+export interface OperationForm<T> {
+  readonly isGet: (operation: T) => boolean;
+  readonly isPutOrDelete: (operation: T) => boolean;
+  /** Returns the row of an operation that has been committed. */
+  readonly rowOf: (operation: T) => Uint8Array;
+  /** Throws what is wrong with the operation. */
+  readonly toRequest: (operation: T) => BatchRequest;
+}
+
 /** The table that batches run on. */
-export interface BatchTarget {
+export interface BatchTarget<T> {
   readonly engine: WriteDependencies;
+  readonly form: OperationForm<T>;
   /**
-   * Checks an operation and, if it is a blind write without a nonce that need not wait, commits it
-   * and returns the commit's options. Otherwise returns null. Throws what is wrong with it.
+   * Commits an operation if it is a blind write that need not wait, and returns the commit's options.
+   * Otherwise returns null. May throw what is wrong with it.
    */
-  readonly writeNow: (operation: Operation) => CommitOptions | null;
+  readonly writeNow: (operation: T) => CommitOptions | null;
   /** The timing of the table's writes. A batch sets `batchMs`, its shared timestamp. */
   readonly timing: Timing;
   /** Runs a write alone. May throw. */
@@ -38,16 +53,16 @@ export interface BatchTarget {
 }
 
 /** Returns one outcome for each operation. Never rejects for the failure of a single one. */
-export function runBatch(
-  operations: readonly Operation[],
-  target: BatchTarget,
+export function runBatch<T>(
+  operations: readonly T[],
+  target: BatchTarget<T>,
 ): Promise<OperationOutcome[]> {
   return new Promise((resolve) => new Batch(operations, target, resolve).begin(operations));
 }
 
 /** Counts its waits instead of awaiting them: callers may leave very many batches waiting. */
-class Batch {
-  readonly #target: BatchTarget;
+class Batch<T> {
+  readonly #target: BatchTarget<T>;
   readonly #outcomes: OperationOutcome[];
   readonly #resolve: (outcomes: OperationOutcome[]) => void;
   /** The rows written so far, by `mapKeyOf`; null in a batch without gets. */
@@ -59,22 +74,22 @@ class Batch {
   #weakestDurability: number = FSYNC_WAL;
 
   constructor(
-    operations: readonly Operation[],
-    target: BatchTarget,
+    operations: readonly T[],
+    target: BatchTarget<T>,
     resolve: (outcomes: OperationOutcome[]) => void,
   ) {
     this.#target = target;
     this.#outcomes = new Array<OperationOutcome>(operations.length);
     this.#resolve = resolve;
-    this.#written = operations.some(isGet) ? new Set() : null;
+    this.#written = operations.some(target.form.isGet) ? new Set() : null;
   }
 
-  begin(operations: readonly Operation[]): void {
-    const { engine, timing } = this.#target;
+  begin(operations: readonly T[]): void {
+    const { engine, form, timing } = this.#target;
     try {
       for (let index = 0; index < this.#outcomes.length; index++) {
         const operation = operations[index]!;
-        if (isPutOrDelete(operation)) timing.batchMs ||= engine.reads.clock.followedMs();
+        if (form.isPutOrDelete(operation)) timing.batchMs ||= engine.reads.clock.followedMs();
         else timing.batchMs = 0;
         this.#beginOne(operation, index);
       }
@@ -85,11 +100,12 @@ class Batch {
     this.#finishWait();
   }
 
-  #beginOne(operation: Operation, index: number): void {
+  #beginOne(operation: T, index: number): void {
+    const { form } = this.#target;
     try {
       const options = this.#target.writeNow(operation);
-      if (options === null) return this.#run(toRequest(operation), index);
-      this.#written?.add(mapKeyOf(toRow(rowOf(operation as Mutation))));
+      if (options === null) return this.#run(form.toRequest(operation), index);
+      this.#written?.add(mapKeyOf(form.rowOf(operation)));
       this.#lastTso = this.#target.engine.readPoint.appliedTso;
       this.#weakestDurability = Math.min(this.#weakestDurability, options.durability);
       (this.#committed ??= []).push(index);
@@ -146,6 +162,24 @@ class Batch {
 
 const toOperationResult = (result: Result | null): OperationResult => ({ tso: null, result });
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
-const isGet = (operation: unknown): boolean => isObject(operation) && 'get' in operation;
-const isPutOrDelete = (operation: unknown): boolean =>
-  isObject(operation) && ('put' in operation || 'delete' in operation);
+
+export const GIVEN_OPERATIONS: OperationForm<Operation> = {
+  isGet: (operation) => isObject(operation) && 'get' in operation,
+  isPutOrDelete: (operation) =>
+    isObject(operation) && ('put' in operation || 'delete' in operation),
+  rowOf: (operation) => toRow(rowOf(operation as Mutation)),
+  toRequest,
+};
+
+export const SENT_OPERATIONS: OperationForm<SentOperation> = {
+  isGet: (operation) => 'kind' in operation && operation.kind === 'get',
+  isPutOrDelete(operation) {
+    if (!(operation instanceof WriteRequest) || operation.kind !== 'single') return false;
+    return !isDelta(operation.mutations[0]!) && !isReplacement(operation.mutations[0]!);
+  },
+  rowOf: (operation) => (operation as WriteRequest).row,
+  toRequest(operation) {
+    if (isError(operation)) throw operation;
+    return operation;
+  },
+};

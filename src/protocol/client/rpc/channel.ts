@@ -43,8 +43,11 @@ const TLS_ALERT = 0x1503;
 /** A frame of this size or more has a buffer of its own, which its decoder may keep. */
 export const OWN_FRAME_BYTES: number = 64 * 1024;
 
+/** A `Decode` returns this if further responses to its call follow. Only Cellar's service sends any. */
+export const MORE: unique symbol = Symbol('more responses');
+
 /** Reads a response. Both arguments are valid only during the call, but see `OWN_FRAME_BYTES`. */
-export type Decode<T> = (message: ProtoReader, cells: Uint8Array) => T;
+export type Decode<T> = (message: ProtoReader, cells: Uint8Array) => T | typeof MORE;
 
 /** A call got no response. `isSent` is false only if the server cannot have run it. */
 export class Unanswered extends Error {
@@ -265,7 +268,9 @@ export class Channel {
     else {
       if (reader.at < to) narrow(reader, to);
       const cells = reader.end === to ? NO_BYTES : buf.subarray(reader.end, to);
-      call.resolve(call.decode(reader, cells) as never);
+      const value = call.decode(reader, cells);
+      if (value === MORE) return;
+      call.resolve(value as never);
     }
     this.#remove(call);
   }

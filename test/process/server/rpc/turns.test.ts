@@ -1,7 +1,7 @@
 /** Long requests run in parts, one in each turn of the event loop, with unchanged results. */
 import { expect, test, vi } from 'vitest';
 import { connect } from '../../../../src/protocol/client/index.ts';
-import { EmbeddedTable } from '../../../../src/core/engine/api/table.ts';
+import { Caller, EmbeddedTable } from '../../../../src/core/engine/index.ts';
 import { GETS_AT_ONCE_MAX } from '../../../../src/base/front/index.ts';
 import { VALUES_PER_TURN } from '../../../../src/server/extension/messages.ts';
 import { ACTIONS_PER_TURN } from '../../../../src/server/rpc/turns.ts';
@@ -56,7 +56,7 @@ test('a batch of connect() runs in parts, in order, and reports its failures', a
   await using server = await served();
   await using db = await connect(`hbase+rpc://${server.address}`);
   const puts = [...putsOf(ACTIONS_PER_TURN + 1), { put: 'r', values: { 'absent:a': '' } }];
-  using parts = countByTurn(EmbeddedTable.prototype, 'batch', lengthOf);
+  using parts = countByTurn(Caller.prototype, 'batch', lengthOf);
   const outcomes = await db.table('t').batch(puts, { throwOnError: false });
   expect(parts.counts).toEqual([ACTIONS_PER_TURN, 2]);
   expect(outcomes.map(({ ok }) => ok)).toEqual(puts.map(({ put }) => put !== 'r'));

@@ -22,8 +22,8 @@ const allows = (target: string, method: string, first?: unknown) =>
 test('every method is allowed or refused', () => {
   const allowed = (method) => TARGETS.some((target) => allows(target, method, { task: 'check' }));
   // A new method belongs here if it can change the store, and otherwise in command_calls.ts.
-  const changing = `put delete replace batch mutateRow mutateRows mutateRowsIf increment append
-    checkAndMutate checkAndMutateAll completeIndex fillIndex refreshIndex reporting
+  const changing = `put delete replace batch mutateRow mutateRows increment append
+    checkAndMutate completeIndex fillIndex refreshIndex
     transactBegin transactCall transactCalls transactEnd transactWait commitRecords
     createNamespace alterNamespace dropNamespace createTable alterTable addFamily modifyFamily
     dropFamily enableTable disableTable truncateTable dropTable flush compact vacuum bulkLoad split
