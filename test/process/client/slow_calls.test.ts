@@ -117,14 +117,7 @@ test("a server's slow log names the table and the call", async () => {
   const status = await (await fetch(`${server.addresses.http}/api/status`)).json();
   const named = status.requests.slow.filter(({ table }) => table === 't');
   expect(new Set(named.map(({ operation }) => operation))).toEqual(
-    new Set([
-      'createTable',
-      'put',
-      'scanOpen',
-      'scanNext',
-      'transactCall scan',
-      'transactEnd',
-    ]),
+    new Set(['createTable', 'put', 'scanOpen', 'scanNext', 'transactCall scan', 'transactEnd']),
   );
 });
 
