@@ -7,6 +7,7 @@ import * as protocols from './protocol_targets.ts';
 import type { FuzzTarget } from './target.ts';
 import { thrift } from './thrift_targets.ts';
 import * as values from './value_targets.ts';
+import { packedWrites } from './write_targets.ts';
 
 export const TARGETS: Readonly<Record<string, FuzzTarget>> = {
   ...files,
@@ -15,5 +16,6 @@ export const TARGETS: Readonly<Record<string, FuzzTarget>> = {
   ...protocols,
   ...languages,
   ...callbacks,
+  packedWrites,
   thrift,
 };

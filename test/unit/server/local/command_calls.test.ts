@@ -5,7 +5,7 @@ import { checkCommandCall } from '../../../../src/server/local/command_calls.ts'
 import { CONTROLS } from '../../../../src/server/local/controls.ts';
 import { TASKS } from '../../../../src/tools/tasks/index.ts';
 
-const TARGETS = ['table', 'connection', 'admin', 'session', 'transactions', 'xa'];
+const TARGETS = ['table', 'writes', 'connection', 'admin', 'session', 'transactions', 'xa'];
 const names = (text: string) => text.trim().split(/\s+/).sort();
 function passes(check: () => void): boolean {
   try {
