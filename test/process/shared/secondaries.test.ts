@@ -1,4 +1,5 @@
 /** What a caller's secondaries keep, and what they cost. They need Linux. */
+import { setImmediate } from 'node:timers/promises';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { toScan } from '../../../src/base/front/index.ts';
 import { OFFER_VERSION } from '../../../src/core/engine/index.ts';
@@ -7,6 +8,7 @@ import { processMemoryOf } from '../../../src/core/engine/process_memory.ts';
 import { open } from '../../../src/index.ts';
 import type { Result, StoreConnection } from '../../../src/index.ts';
 import { realEnv } from '../../../src/io/index.ts';
+import type { Timers } from '../../../src/io/index.ts';
 import { SeededRandom } from '../../../src/io/sim/random.ts';
 import { MissAccount } from '../../../src/shared/miss_accounts.ts';
 import { Secondaries } from '../../../src/shared/secondaries.ts';
@@ -21,21 +23,27 @@ import { cellsOf } from '../../support/store.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 
+/** With these, there is no review. */
+const NO_TIMERS = Object.create(realEnv({ workersMax: 0 }).timers, {
+  after: { value: () => ({ cancel: () => undefined }) },
+}) as Timers;
+
 interface PairOptions {
   readonly isEager?: boolean;
   readonly holder?: OpenOptions;
   readonly reader?: OpenOptions;
   /** Of the reader's process. */
   readonly memoryBytes?: number;
+  readonly timers?: Timers;
 }
 
 /** Returns a store with the tables `t` and `u`, and the secondaries of a caller. */
-async function pair({ isEager = true, holder, reader = {}, ...size }: PairOptions = {}) {
+async function pair({ isEager = true, holder, reader = {}, ...own }: PairOptions = {}) {
   const folder = scratchFolder();
   const db = await open(folder, { autoCompact: false, ...holder });
   for (const name of ['t', 'u']) await db.admin.createTable({ name, families: ['f'] });
   const { head } = db.engine;
-  const env = { ...realEnv({ workersMax: 0 }), ...size };
+  const env = { ...realEnv({ workersMax: 0 }), ...own };
   const secondaries = new Secondaries(env, folder, reader, isEager);
   const offers: (Offer | null)[] = [];
   secondaries.askForOffer = async (request) => {
@@ -230,6 +238,31 @@ describe('the next secondary', () => {
       earlier?.release();
     },
   );
+
+  test.each([
+    { regions: 1, runs: 10, offersMin: 15, offersMax: 20 },
+    { regions: 1, runs: 1, offersMin: 0, offersMax: 7 },
+    { regions: 400, runs: 10, offersMin: 0, offersMax: 10 },
+  ])('is asked for only as often as it pays: %o', async ({ regions, runs, ...wanted }) => {
+    const { db, secondaries, offers } = await pair({ isEager: false, timers: NO_TIMERS });
+    const splits = Array.from({ length: regions - 1 }, (_, i) => rowOf(i));
+    await db.admin.createTable({ name: 'v', families: ['f'], splits });
+    const run = async (count: number) => {
+      for (let i = 0; i < count; i++) {
+        (await secondaries.hold())?.release();
+        await setImmediate();
+      }
+    };
+    await run(100);
+    offers.length = 0;
+    for (let i = 0; i < 20; i++) {
+      await db.table('v').put('a', { 'f:a': '1' });
+      await db.admin.flush('v');
+      await run(runs);
+    }
+    expect(offers.length).toBeGreaterThanOrEqual(wanted.offersMin);
+    expect(offers.length).toBeLessThanOrEqual(wanted.offersMax);
+  });
 
   test('has no table that was dropped or truncated', async () => {
     const { db, secondaries } = await pair();
