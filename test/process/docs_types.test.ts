@@ -59,8 +59,8 @@ test(
     const withCode = PAGES.filter((page) => /^```[jt]s$/m.test(textOf(page)));
     expect(withCode).toContain('README.md');
     expect([...pages]).toEqual(withCode.map((page) => path.basename(page)));
-    for (const name of ['generic_records.mts', 'declared_records.mts', 'record_mistakes.mts'])
-      programs.set(path.join(ROOT, name), textOf(`test/release/types/${name}.txt`));
+    for (const name of ['generic_records', 'declared_records', 'record_mistakes', 'totals'])
+      programs.set(path.join(ROOT, `${name}.mts`), textOf(`test/release/types/${name}.mts.txt`));
     programs.set(path.join(ROOT, `docstrings${STRICT}`), programOf(methods));
     const host = ts.createCompilerHost(OPTIONS);
     host.readFile = (name) => programs.get(name) ?? ts.sys.readFile(name);

@@ -2,6 +2,7 @@
 import * as blocks from './block_targets.ts';
 import * as callbacks from './callback_targets.ts';
 import * as files from './file_targets.ts';
+import { folds } from './fold_targets.ts';
 import * as languages from './language_targets.ts';
 import * as protocols from './protocol_targets.ts';
 import type { FuzzTarget } from './target.ts';
@@ -17,5 +18,6 @@ export const TARGETS: Readonly<Record<string, FuzzTarget>> = {
   ...languages,
   ...callbacks,
   packedWrites,
+  folds,
   thrift,
 };

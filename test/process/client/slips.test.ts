@@ -264,13 +264,13 @@ const ARGUMENTS: Readonly<Record<string, Readonly<Record<string, readonly unknow
   tx: { get: ['r'], exists: ['r'], scan: [], check: ['r', IS_SET] },
   typed: {
     ...{ get: ['r'], getMany: [['r']], exists: ['r'], deadline: ['r'], history: ['r', 'a'] },
-    ...{ scan: [], page: [], count: [], watch: [], index: ['byA'] },
+    ...{ scan: [], page: [], count: [], aggregate: [], watch: [], index: ['byA'] },
   },
-  index: { get: [['1']], scan: [], page: [], count: [] },
+  index: { get: [['1']], scan: [], page: [], count: [], aggregate: [] },
   typedTx: {
     ...{ get: ['r'], getMany: [['r']], exists: ['r'], deadline: ['r'], scan: [], count: [] },
     ...{ put: ['r', { a: 'x' }], update: ['r', { a: 'x' }], replace: ['r', { a: 'x' }] },
-    ...{ delete: ['r'], increment: ['r', { n: 1 }] },
+    ...{ delete: ['r'], increment: ['r', { n: 1 }], aggregate: [] },
   },
   pin: { table: ['t'] },
   pinned: { get: ['r'], getMany: [['r']], exists: ['r'], scan: [], count: [] },

@@ -42,7 +42,7 @@ export class KeySpan {
     this.#hashes[hash >> 5]! |= 1 << hash;
     this.#least.offer(words, at, length);
     this.#greatest.offer(words, at, length);
-    if (this.count++ % SAMPLE === 0) this.#near.offer(words, at, length);
+    if (++this.count % SAMPLE === 0) this.#near.offer(words, at, length);
   }
 }
 
