@@ -48,6 +48,8 @@ export type Operation =
 /** A short use of a store, timed from its open on. Each `first-put` has a new process. */
 export type Session = 'unit-test' | 'visit' | 'first-put';
 
+export type Totals = 'sum-groups' | 'sum-index';
+
 export type Query =
   | 'count'
   | 'count-equal'
@@ -61,6 +63,7 @@ export type Query =
   | 'update'
   | 'index-build'
   | 'index-count'
+  | `${'' | 'second-'}${Totals}`
   | 'load-csv'
   | 'test';
 

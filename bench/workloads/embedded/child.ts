@@ -31,7 +31,8 @@ async function handle(request: Request): Promise<Response> {
     driver = new ApplicationDriver(APPLICATION_STORES[request.open]!, request.options);
   } else if ('open' in request && request.options.layout.isQueried) {
     const { options } = request;
-    driver = new QueryDriver(await QUERY_STORES[request.open]!(options.dist), options);
+    const product = await QUERY_STORES[request.open]!(options.dist);
+    driver = new QueryDriver(request.open, product, options);
   } else if ('open' in request && request.options.layout.books !== undefined) {
     const { options } = request;
     const store = await BOOKS_STORES[request.open]!(options.layout.books!, options);

@@ -1,5 +1,7 @@
 /** Carries out the turns of the part `queries` on one store, and checks every result. */
-import { equal } from 'node:assert/strict';
+import { deepEqual, equal } from 'node:assert/strict';
+import { fork, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
@@ -8,8 +10,8 @@ import type { Person } from '../applications/store.ts';
 import { Random } from '../../../src/cli/bench/rows.ts';
 import { peakMemory, settleProcess } from '../embedded/turns.ts';
 import type { StoreOptions } from '../embedded/store.ts';
-import type { Query, Sample, Turn } from '../../harness/run/plan.ts';
-import type { People, QueryProduct, QueryStore } from './stores.ts';
+import type { Query, Sample, Totals, Turn } from '../../harness/run/plan.ts';
+import type { CityTotals, People, QueryProduct, QueryStore } from './stores.ts';
 
 const TABLE = 'people';
 const CITIES = 100;
@@ -31,7 +33,40 @@ const personOf = (row: number): Person => ({
   active: row % 2 === 0,
 });
 
+/** What the driver sends to second.ts, which responds with the result of `timeTotals`. */
+export interface SecondRequest {
+  readonly kind: string;
+  readonly dist: string;
+  readonly dir: string;
+  readonly rows: number;
+  readonly query: Totals;
+  readonly ms: number;
+}
+
+/** Returns the mean time of the totals of a store that has `rows` records. Throws if they are wrong. */
+export async function timeTotals(
+  store: QueryStore,
+  { rows, query, ms }: Pick<SecondRequest, 'rows' | 'query' | 'ms'>,
+): Promise<number> {
+  const people = await store.declare(TABLE, true);
+  const byCity = Map.groupBy(range(rows).map(personOf), ({ city }) => city);
+  const cities = [...byCity.keys()].sort();
+  const stop = query === 'sum-index' ? cities.splice(CITIES / 2)[0] : undefined;
+  const expected = cities.map((city): CityTotals => {
+    const all = byCity.get(city)!;
+    const sum = (name: 'visits' | 'score'): number => all.reduce((n, one) => n + one[name], 0);
+    return [city, all.length, sum('visits'), sum('score')];
+  });
+  byCity.clear();
+  let found: CityTotals[] = [];
+  const mean = await meanMs(async () => (found = await people.totalsByCity(stop)), ms);
+  deepEqual(found, expected);
+  return mean;
+}
+
 export class QueryDriver {
+  readonly #kind: string;
+  readonly #dist: string;
   readonly #product: QueryProduct;
   readonly #dir: string;
   readonly #rows: number;
@@ -39,8 +74,12 @@ export class QueryDriver {
   /** Filled by the first turn that needs it, so that each workload can run alone. */
   #store: QueryStore | null = null;
   #isEdited = false;
+  /** It ends with this process. */
+  #second: ChildProcess | null = null;
 
-  constructor(product: QueryProduct, { dir, layout }: StoreOptions) {
+  constructor(kind: string, product: QueryProduct, { dir, dist, layout }: StoreOptions) {
+    this.#kind = kind;
+    this.#dist = dist;
     this.#product = product;
     this.#dir = dir;
     this.#rows = layout.rows;
@@ -60,7 +99,13 @@ export class QueryDriver {
   async #measure(query: Query, ms: number): Promise<number> {
     if (query === 'test') return meanMs(() => this.#runTest(), ms);
     if (query === 'load-csv') return this.#timeLoad();
-    const store = (this.#store ??= await this.#fill());
+    if (query === 'sum-groups' || query === 'sum-index') {
+      const store = (this.#store ??= await this.#fill(true));
+      return timeTotals(store, { rows: this.#rows, query, ms });
+    }
+    if (query === 'second-sum-groups') return this.#timeSecond('sum-groups', ms);
+    if (query === 'second-sum-index') return this.#timeSecond('sum-index', ms);
+    const store = (this.#store ??= await this.#fill(false));
     if (query === 'index-build') return this.#timeBuild(store);
     const people = await store.declare(TABLE, query === 'index-count');
     if (query === 'where-edited' && !this.#isEdited) {
@@ -73,25 +118,36 @@ export class QueryDriver {
     return query === 'stall' ? longestDelayMs(ask) : meanMs(ask, ms);
   }
 
-  async #fill(): Promise<QueryStore> {
+  async #timeSecond(query: Totals, ms: number): Promise<number> {
+    this.#store ??= await this.#fill(true);
+    const second = (this.#second ??= fork(path.join(import.meta.dirname, 'second.js')));
+    const [kind, dist, dir] = [this.#kind, this.#dist, path.join(this.#dir, 'store')];
+    second.send({ kind, dist, dir, rows: this.#rows, query, ms } satisfies SecondRequest);
+    const [answer] = (await once(second, 'message')) as [number | string];
+    if (typeof answer === 'string') throw new Error(answer);
+    return answer;
+  }
+
+  /** A shared store gets its indexes before its records. */
+  async #fill(isShared: boolean): Promise<QueryStore> {
     const dir = path.join(this.#dir, 'store');
-    await this.#visit(dir, (people) =>
-      writeAll(this.#rows, (row) => people.put(keyOf(row), personOf(row))),
-    );
-    const store = await this.#product.open(dir);
+    const write = (people: People): Promise<void> =>
+      writeAll(this.#rows, (row) => people.put(keyOf(row), personOf(row)));
+    await this.#visit(dir, write, isShared);
+    const store = await this.#product.open(dir, isShared);
     await settleProcess();
     return store;
   }
 
-  async #visit(dir: string, work: (people: People) => unknown): Promise<void> {
+  async #visit(dir: string, work: (people: People) => unknown, isIndexed = false): Promise<void> {
     const store = await this.#product.open(dir);
-    await work(await store.declare(TABLE, false));
+    await work(await store.declare(TABLE, isIndexed));
     await store.close();
   }
 
   async #ask(
     people: People,
-    query: Exclude<Query, 'test' | 'load-csv' | 'index-build'>,
+    query: Exclude<Query, 'test' | 'load-csv' | 'index-build' | `${string}${Totals}`>,
   ): Promise<void> {
     const rows = this.#rows;
     const hits = rows / CITIES;

@@ -22,8 +22,12 @@ export interface People {
   sumWatched(city: string): Eventually<number>;
   sumSelected(start: string, stop: string): Eventually<number>;
   sumIndexPage(city: string): Eventually<number>;
+  /** With `stop`, it takes the cities before that one, through the index. */
+  totalsByCity(stop?: string): Eventually<CityTotals[]>;
   dropIndexes(): unknown;
 }
+
+export type CityTotals = [city: string, count: number, visits: number, score: number];
 
 export interface QueryStore {
   /** Creates the table and its indexes, unless they exist. */
@@ -32,8 +36,8 @@ export interface QueryStore {
 }
 
 export interface QueryProduct {
-  /** Without a folder, the store is in memory. */
-  open(dir?: string): Eventually<QueryStore>;
+  /** Without a folder, the store is in memory. With `isShared`, other processes may open it too. */
+  open(dir?: string, isShared?: boolean): Eventually<QueryStore>;
   /** Loads the file into a table of a closed store, with the product's command line. */
   load(dir: string, table: string, csv: string): unknown;
 }
@@ -60,13 +64,18 @@ async function sumVisits(records: AsyncIterable<Visited> | Iterable<Visited>): P
 }
 
 async function cellar(dist: string): Promise<QueryProduct> {
-  const { open, declareTable, required, codecs } = await importCellar<typeof Cellar>(dist);
+  const { open, openShared, declareTable, required, codecs } =
+    await importCellar<typeof Cellar>(dist);
   const { text, int, double, boolean } = codecs;
   const fields = {
     ...{ name: required(text), email: required(text), city: required(text) },
     ...{ note: text, age: int, visits: int, score: double, active: boolean },
   };
-  async function declare(db: Cellar.Connection, name: string, isIndexed: boolean): Promise<People> {
+  async function declare(
+    db: Cellar.PortableConnection,
+    name: string,
+    isIndexed: boolean,
+  ): Promise<People> {
     const table = await declareTable(db, { name, fields, ...(isIndexed && { indexes: INDEXES }) });
     return {
       put: (key, person) => table.put(key, person),
@@ -90,6 +99,13 @@ async function cellar(dist: string): Promise<QueryProduct> {
         sumVisits(table.scan({ start, stop, select: ['name', 'visits'] })),
       sumIndexPage: async (city) =>
         sumVisits((await table.index('byCity').page({ prefix: [city], limit: PAGE_ROWS })).records),
+      async totalsByCity(stop) {
+        const totals = { groupBy: ['city'], sum: ['visits', 'score'] } as const;
+        const groups = await (stop === undefined
+          ? table.aggregate(totals)
+          : table.index('byCity').aggregate({ lt: [stop], ...totals }));
+        return groups.map(({ group, count, sum }) => [group[0], count, sum.visits, sum.score]);
+      },
       async dropIndexes() {
         for (const index of Object.keys(INDEXES)) await table.dropIndex(index);
       },
@@ -97,8 +113,8 @@ async function cellar(dist: string): Promise<QueryProduct> {
   }
   const cli = path.join(dist, 'cli/main.cjs');
   return {
-    async open(dir) {
-      const db = await (dir === undefined ? open() : open(dir));
+    async open(dir, isShared) {
+      const db = await (dir === undefined ? open() : isShared ? openShared(dir) : open(dir));
       return { declare: (...args) => declare(db, ...args), close: () => db.close() };
     },
     load: (dir, table, csv) =>
@@ -147,6 +163,14 @@ function openSqliteStore(dir?: string): QueryStore {
       sumWatched: (city) => sum('*', 'city = ?', city),
       sumSelected: (start, stop) => sum('id, name, visits', 'id >= ? AND id < ?', start, stop),
       sumIndexPage: (city) => sum('*', `city = ? ORDER BY visits LIMIT ${PAGE_ROWS}`, city),
+      totalsByCity(stop) {
+        const rows =
+          stop === undefined ? 'NOT INDEXED' : `INDEXED BY ${table}_byCity WHERE city < ?`;
+        const totals = 'city, count(*) n, sum(visits) visits, sum(score) score';
+        return sql(`SELECT ${totals} FROM ${table} ${rows} GROUP BY city ORDER BY city`)
+          .all(...(stop === undefined ? [] : [stop]))
+          .map(({ city, n, visits, score }) => [city, n, visits, score]);
+      },
       dropIndexes() {
         for (const index of Object.keys(INDEXES)) db.exec(`DROP INDEX ${table}_${index}`);
       },

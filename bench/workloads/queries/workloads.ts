@@ -33,6 +33,12 @@ export function planQueries(timing: Timing, scale: Scale): Dataset[] {
       timed('update', '500 updates at once'),
       { ...memory, warmUp: [], turns: [{ kind: 'memory' }] },
     ]),
+    dataset('summed', 100_000, 'records in a shared folder', [
+      timed('sum-groups', 'sums of 100 groups, in the holder'),
+      timed('sum-index', 'sums of half of the groups through an index, in the holder'),
+      timed('second-sum-groups', 'sums of 100 groups, in a second process'),
+      timed('second-sum-index', 'sums of half of the groups through an index, in a second process'),
+    ]),
     dataset('prepared', 50_000, 'records, or a new store', [
       timed('index-build', 'building two indexes'),
       timed('index-count', 'count by an index, which reads each record'),
