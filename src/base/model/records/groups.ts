@@ -10,7 +10,7 @@ import { IllegalArgumentException } from '../errors.ts';
 import type { FoldSpec } from './fold_spec.ts';
 
 export const SUM_WIDTH = 4;
-const GROUPS_MIB_MAX = 32;
+const GROUPS_BYTES_MAX = 32 * 1024 * 1024;
 /** These estimates include the objects that `aggregate` returns. */
 const GROUP_BYTES = 200;
 const VALUE_BYTES = 32;
@@ -98,9 +98,9 @@ export class Groups implements GroupLists {
   }
 
   #charge(bytes: number): void {
-    if ((this.bytes += bytes) <= GROUPS_MIB_MAX * 2 ** 20) return;
+    if ((this.bytes += bytes) <= GROUPS_BYTES_MAX) return;
     throw new IllegalArgumentException(
-      `Cannot aggregate: the first ${this.names.length} groups take over ${GROUPS_MIB_MAX} MiB. Narrow the range or the where, or group by fewer values`,
+      `Cannot aggregate: the first ${this.names.length} groups take over ${GROUPS_BYTES_MAX >> 20} MiB. Narrow the range or the where, or group by fewer values`,
     );
   }
 }
