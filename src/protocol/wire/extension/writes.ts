@@ -141,7 +141,7 @@ export class OperationReader {
     }
     const conditions: unknown[] = [];
     for (let left = input.count(); left > 0; left--) conditions.push(this.#value());
-    const options = { conditions } as MutateRowsOptions;
+    const options = conditions.length === 0 ? undefined : ({ conditions } as MutateRowsOptions);
     return errorOr(() => new WriteRequest(kind, forRowsWrite(mutations), toRowConditions(options)));
   }
 
