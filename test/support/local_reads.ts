@@ -16,3 +16,7 @@ export const openFiles = (pid: number, folder: string): string[] =>
       }
     })
     .filter((file) => file.startsWith(folder));
+
+/** Returns the number of a connection's transactions that have returned from a run on its secondary. */
+export const localTransactionsOf = (db: object): number =>
+  (db as { localTransactionCount?: number }).localTransactionCount ?? 0;

@@ -69,6 +69,10 @@ export class GroupCalls {
     return this.#committer.read({ tso, nowMs }, { table, writes, operation });
   }
 
+  lossOf(nonce: Uint8Array): ReturnType<GroupCommitter['lossOf']> {
+    return this.#committer.lossOf(nonce);
+  }
+
   close(): void {
     this.#committer.close();
   }

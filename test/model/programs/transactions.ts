@@ -72,7 +72,7 @@ export async function runTransaction(context: Context, step: TransactStep) {
     expectOneOf(
       'writes that invalidated their own transaction',
       effects.invalidations,
-      orRerun([1], Number(mayRerun) + Number(context.site.mayRunLocally)),
+      orRerun([1], Number(mayRerun)),
     );
     expectOneOf('failure of an invalidated transaction', 'error' in outcome, [true]);
     expectOneOf('attempts of an invalidated transaction', attempts.length, orRerun([1, 2]));

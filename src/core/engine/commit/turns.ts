@@ -29,6 +29,8 @@ export interface TransactClient {
   readonly id: string;
   /** The same for all transactions of the client. */
   readonly session: object;
+  /** The rows and ranges on which the work has lost in the client's process, if it has. */
+  readonly lost?: TableRows | undefined;
   /** Returns the meter of the call whose scan has this signal. */
   readonly meterOf?: (signal: AbortSignal | undefined) => ReadMeter | undefined;
 }

@@ -34,6 +34,7 @@ import { readInStead } from './stand_in.ts';
 const SHORT_WAIT_MS = 5;
 /** The wait for a turn if all have lost. Otherwise each would use up its runs, and take a turn alone. */
 const TURN_WAIT_MS = 2000;
+const LOSSES_KEPT = 256;
 const REQUEST = { region: null, isSnapshot: false, attemptsMax: 1, mistakes: Mistakes.IGNORED };
 
 /** A member on its way through the holder. */
@@ -57,6 +58,8 @@ export class GroupCommitter {
   readonly #session: object;
   /** The members that were answered with `waiting`, by the `mapKeyOf` of their nonce. */
   readonly #waiting = new Map<string, Promise<Verdict>>();
+  /** The latest conflicts, likewise. */
+  readonly #losses = new Map<string, TableRows>();
   #turn: Contender | null = null;
   #isClosed = false;
 
@@ -75,14 +78,24 @@ export class GroupCommitter {
     packed: readonly Uint8Array[],
     takesTurn: boolean,
   ): Promise<GroupAnswer> {
-    return this.#engine.track(() => this.#commit(at, packed, takesTurn));
+    return new Promise((resolve, reject) => {
+      // The store must also stay open for the members that end after the answer.
+      const commit = async (): Promise<void> => {
+        const [entries, hasTurn] = await this.#commit(at, packed, takesTurn);
+        const waiting = entries.filter(({ verdict }) => verdict === 'waiting');
+        for (const { member, ended } of waiting) this.#waiting.set(mapKeyOf(member.nonce), ended!);
+        resolve([entries.map(({ verdict }) => verdict), hasTurn]);
+        for (const { ended } of waiting) await ended;
+      };
+      this.#engine.track(commit).catch(reject);
+    });
   }
 
   async #commit(
     snapshot: GroupSnapshot,
     packed: readonly Uint8Array[],
     takesTurn: boolean,
-  ): Promise<GroupAnswer> {
+  ): Promise<[entries: readonly Entry[], hasTurn: boolean]> {
     const bytes = packed.reduce((sum, { length }) => sum + length, 0);
     if (packed.length > GROUP_MEMBERS_MAX || bytes > 2 * GROUP_BYTES)
       throw malformedPacked('the group is too large');
@@ -104,9 +117,19 @@ export class GroupCommitter {
     // The next snapshot must show the commits that members have lost to.
     if (applied.length < entries.length) ends.push(readPoint.whenReadable(null).catch(() => null));
     await Promise.all(ends);
-    for (const { member, verdict, ended } of entries)
-      if (verdict === 'waiting') this.#waiting.set(mapKeyOf(member.nonce), ended!);
-    return [entries.map(({ verdict }) => verdict), hasTurn];
+    for (const entry of entries) if (entry.verdict === 'conflict') this.#noteLoss(entry);
+    return [entries, hasTurn];
+  }
+
+  #noteLoss({ member, conflicts }: Entry): void {
+    const losses = this.#losses;
+    losses.set(mapKeyOf(member.nonce), conflicts!);
+    if (losses.size > LOSSES_KEPT) losses.delete(losses.keys().next().value!);
+  }
+
+  /** Returns the rows on which the transaction of this nonce has lost on its secondary, if it has. */
+  lossOf(nonce: Uint8Array): TableRows | undefined {
+    return this.#losses.size === 0 ? undefined : this.#losses.get(mapKeyOf(nonce));
   }
 
   /** Returns the end of a member that was `waiting`, also on an earlier socket or in an earlier holder. */
@@ -262,6 +285,8 @@ class GroupCommit {
       return keys.length === 0;
     };
     try {
+      // Its commit shares a sync with those of the later members.
+      if (index + 1 < this.#entries.length) attempt.operations.onApplied = () => undefined;
       const views = entry.tables.map((table, i) => attempt.open(table, null, uses[i]!.read));
       try {
         for (const [i, view] of views.entries()) {

@@ -12,7 +12,12 @@ import type { RecordTest, TransactRequest } from '../../../base/front/index.ts';
 import type { TransactionBackend, WorkOutcome } from '../../../base/front/index.ts';
 import type { ReadSpec, Result, ScanSpec } from '../../../base/model/index.ts';
 import { markerScan } from '../../../base/mutation/index.ts';
-import type { CallerMutation, RegionBounds, Replacement } from '../../../base/mutation/index.ts';
+import type {
+  CallerMutation,
+  PackedWriter,
+  RegionBounds,
+  Replacement,
+} from '../../../base/mutation/index.ts';
 import { IoException, andThen, isDamage } from '../../../io/index.ts';
 import { physicalMsOf } from '../../../storage/tso/index.ts';
 import type { Secondary } from '../open/secondary.ts';
@@ -22,8 +27,8 @@ import { RowSet } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
 import { newestMsOf } from '../write/newest_ms.ts';
 import { scanRow } from '../write/scan_row.ts';
-import { dependsOn } from './group_member.ts';
-import type { Use } from './group_member.ts';
+import { GROUP_BYTES, dependsOn, hasWrites, nonceOfCommit, packMember } from './group_member.ts';
+import type { Member, Use } from './group_member.ts';
 import { TransactMemory } from './memory.ts';
 import type { Snapshot } from './own_writes.ts';
 import { TransactView, checkWrite } from './view.ts';
@@ -77,6 +82,11 @@ export class LocalSnapshot implements Snapshot, GroupSnapshot {
   }
 }
 
+export interface SentRun {
+  readonly member: Member;
+  readonly packed: PackedWriter;
+}
+
 export class LocalRun {
   readonly operations: OperationList = new OperationList();
   readonly uses: LocalTable[] = [];
@@ -104,6 +114,26 @@ export class LocalRun {
   run<T>(request: TransactRequest, work: (tx: never) => Promise<T>): Promise<WorkOutcome<T>> {
     const { engine } = this.secondary;
     return this.operations.runWork(() => callWork(engine, request, this, (tx) => work(tx)));
+  }
+
+  /**
+   * Returns the run as the holder must judge it. Returns null if it is void, or needs no judgement:
+   * work that has only read committed cells at a current snapshot has no conflicts.
+   */
+  finish(
+    { durability, label }: TransactRequest,
+    nonce: Uint8Array,
+    { hasFailed, mayBeStale }: { readonly hasFailed: boolean; readonly mayBeStale: boolean },
+  ): SentRun | null {
+    const { uses } = this;
+    if (hasFailed) for (const use of uses) use.writes = [];
+    const writes = hasWrites(this);
+    this.isVoid ||= writes && uses.some((use) => use.hasReadAhead);
+    if (this.isVoid || !(writes || hasFailed || mayBeStale || this.hasReadEarlier)) return null;
+    const member = { durability, label, uses, nonce: nonceOfCommit({ uses, nonce }) };
+    const packed = packMember(member);
+    this.isVoid = packed.length > GROUP_BYTES;
+    return this.isVoid ? null : { member, packed };
   }
 
   open(table: TableState, bounds: RegionBounds | null): TransactionBackend {
@@ -195,15 +225,13 @@ class LocalTable implements TransactionBackend, Use {
   }
 
   write(mutation: CallerMutation): void {
-    this.#record(mutation).write(mutation);
+    this.#record(mutation);
+    void this.#try((view) => view.write(mutation), SKIP);
   }
 
   replace(replacement: Replacement): void | Promise<void> {
     this.#record(replacement);
-    return this.#try(
-      (view) => view.replace(replacement),
-      async () => undefined,
-    );
+    return this.#try((view) => view.replace(replacement), SKIP);
   }
 
   change(mutation: CallerMutation): Uint8Array[] | Promise<Uint8Array[]> {
@@ -229,12 +257,11 @@ class LocalTable implements TransactionBackend, Use {
     return shared;
   }
 
-  #record(mutation: CallerMutation): TransactView {
+  #record(mutation: CallerMutation): void {
     const shared = this.#share();
     this.writes.push(mutation);
     shared.writes.push(mutation);
     shared.namesTime ||= namesTime(mutation);
-    return shared.view;
   }
 
   #noteRead(row: Uint8Array, spec: ReadSpec, showsCells: boolean): void {
@@ -308,6 +335,9 @@ class LocalTable implements TransactionBackend, Use {
     return port.read(snapshot, read) as Promise<T>;
   }
 }
+
+/** The holder gets a void run's writes with each of its reads. */
+const SKIP = async (): Promise<void> => undefined;
 
 /** Returns whether a cell of the mutation, or its delete of a row, has a timestamp of its own. */
 function namesTime({ cells, from, to, timestampHigh }: CallerMutation): boolean {
