@@ -1,8 +1,9 @@
 // npm run suite -- linearizable [--ops N]: clients work on a few rows of a store on the disk while it flushes, compacts and splits;
 // porcupine (test/interop/linearizable/porcupine, needs Go) looks for an order of each row's operations that explains all their answers.
 // With --shared, each client has its own connection to a shared folder and reads locally, and the holder is another process that is killed.
+// Two more processes then make local transactions for the clients.
 import { deepStrictEqual, ok } from 'node:assert';
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, fork, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -33,11 +34,36 @@ let connections = [];
 let holder = null;
 let holders = 0;
 let localReads = 0;
+let localTransactions = 0;
+let helpers = [];
+
+/** Starts a process of `helper.mjs`. Its `call` makes a transaction there, and returns its value. */
+async function startHelper() {
+  const words = [folder, JSON.stringify(STAGING)];
+  const child = fork(path.join(import.meta.dirname, 'helper.mjs'), words);
+  await once(child, 'message');
+  const pending = new Map();
+  let count = 0;
+  child.on('message', ({ id, value }) => pending.get(id)(value));
+  child.on('exit', (status) => ok(status === 0, 'a helper has failed'));
+  const call = (kind, row) =>
+    new Promise((resolve) => {
+      pending.set(++count, resolve);
+      child.send({ id: count, kind, row });
+    });
+  return { child, call };
+}
 
 async function closeAll() {
+  for (const { child, call } of helpers.splice(0)) {
+    localTransactions += await call('close');
+    child.disconnect();
+    await once(child, 'exit');
+  }
   for (const db of new Set(connections)) {
     await db.close();
     localReads += db.localReadCount ?? 0;
+    localTransactions += db.localTransactionCount ?? 0;
   }
 }
 
@@ -51,6 +77,7 @@ async function startHolder() {
   await once(holder.stdout, 'data');
   const join = () => openShared(folder, { ...STAGING, localReads: 'eager' });
   connections = await Promise.all(Array.from({ length: CLIENTS + 1 }, join));
+  helpers = await Promise.all([startHelper(), startHelper()]);
 }
 
 if (values.shared) await startHolder();
@@ -113,6 +140,11 @@ const OPERATIONS = {
     return { was, wrote: fresh };
   },
 };
+
+if (values.shared) {
+  for (const kind of ['addInTx', 'readInTx'])
+    OPERATIONS[kind] = (_, row) => helpers[randomInt(helpers.length)].call(kind, row);
+}
 
 const histories = ROWS.map(() => []);
 let left = Number(values.ops);
@@ -195,6 +227,8 @@ deepStrictEqual(
 rmSync(dir, { recursive: true });
 if (values.shared) {
   console.log(`${localReads} reads were local, under ${holders} holders that were killed`);
+  console.log(`${localTransactions} transactions were local`);
+  ok(localTransactions > Number(values.ops) / 20, 'too few transactions were local');
   ok(localReads > Number(values.ops) / 8, 'too few reads were local');
 }
 console.log(

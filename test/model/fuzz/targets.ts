@@ -5,6 +5,7 @@ import * as files from './file_targets.ts';
 import { folds } from './fold_targets.ts';
 import * as languages from './language_targets.ts';
 import * as protocols from './protocol_targets.ts';
+import { groupMember } from './group_targets.ts';
 import type { FuzzTarget } from './target.ts';
 import { thrift } from './thrift_targets.ts';
 import * as values from './value_targets.ts';
@@ -18,6 +19,7 @@ export const TARGETS: Readonly<Record<string, FuzzTarget>> = {
   ...languages,
   ...callbacks,
   packedWrites,
+  groupMember,
   folds,
   thrift,
 };

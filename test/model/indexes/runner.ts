@@ -43,6 +43,7 @@ export class IndexRunner {
   programCount = 0;
   /** Of the stores that were closed. */
   localReadCount = 0;
+  localTransactionCount = 0;
   #store: { site; folder: string; programs: number } | null = null;
   readonly #setting;
 
@@ -91,6 +92,7 @@ export class IndexRunner {
     this.#store = null;
     await store?.site.close().catch(() => undefined);
     this.localReadCount += store?.site.localReadCount ?? 0;
+    this.localTransactionCount += store?.site.localTransactionCount ?? 0;
     if (store !== null) rmSync(store.folder, { recursive: true, force: true });
   }
 }

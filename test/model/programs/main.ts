@@ -172,7 +172,10 @@ for (const runs of failures.values())
   for (const run of runs.slice(0, shrinksMax)) await report(run);
 for (const holder of holders) await holder.kill();
 for (const runner of runners) {
-  if (runner.way === 'localReads') console.log(`${runner.localReadCount} reads were local`);
+  if (runner.way === 'localReads')
+    console.log(
+      `${runner.localReadCount} reads and ${runner.localTransactionCount} transactions were local`,
+    );
   checkLocalReads(runner, 1);
 }
 process.exit(failed === 0 ? 0 : 1);

@@ -29,6 +29,7 @@ export class Runner {
   programCount = 0;
   /** Of the stores that were closed. */
   localReadCount = 0;
+  localTransactionCount = 0;
   readonly #library: Library;
   readonly #holder: Holder;
   #store: { site: Site; folder: string; options: SharedOptions; programs: number } | null = null;
@@ -68,6 +69,7 @@ export class Runner {
     this.#store = null;
     await store?.site.close().finally(() => rmSync(store.folder, { recursive: true, force: true }));
     this.localReadCount += store?.site.localReadCount ?? 0;
+    this.localTransactionCount += store?.site.localTransactionCount ?? 0;
   }
 
   async #storeFor(program: Program | MapProgram) {

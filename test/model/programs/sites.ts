@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import type { RunningServer, ServerConnection } from '../../../src/index.ts';
 import type { SharedConnection, SharedOptions, StoreConnection } from '../../../src/index.ts';
-import { EAGER } from '../../support/local_reads.ts';
+import { EAGER, localTransactionsOf } from '../../support/local_reads.ts';
 import type { Holder } from './holder.ts';
 import type { Library } from './program.ts';
 
@@ -36,6 +36,8 @@ export abstract class Site {
   readonly mayRunLocally: boolean = false;
   /** The reads that its closed connections have answered from a holder's files. */
   localReadCount = 0;
+  /** Likewise, the transactions that have returned from a run on those files. */
+  localTransactionCount = 0;
   protected readonly setting: Setting;
   readonly #counted = new WeakSet<object>();
 
@@ -52,7 +54,9 @@ export abstract class Site {
   async close() {
     await Promise.all(this.connections.map((db) => db.close()));
     for (const db of this.connections as Partial<SharedConnection>[]) {
-      if (!this.#counted.has(db)) this.localReadCount += db.localReadCount ?? 0;
+      if (this.#counted.has(db)) continue;
+      this.localReadCount += db.localReadCount ?? 0;
+      this.localTransactionCount += localTransactionsOf(db);
       this.#counted.add(db);
     }
   }
@@ -225,13 +229,24 @@ export type Way = keyof typeof SITES;
 export const WAYS = Object.keys(SITES) as Way[];
 export const isShared = (way: Way) => way === 'openShared' || way === 'localReads';
 
-/** Throws if a runner of the way `localReads` has had fewer than `perProgram` for each program. */
+/**
+ * Throws if a runner of the way `localReads` has had fewer than `perProgram` local reads for each
+ * program, or hardly any local transaction.
+ */
 export function checkLocalReads(
-  { way, localReadCount, programCount }: { way: Way; localReadCount: number; programCount: number },
+  runner: { way: Way } & Record<
+    'localReadCount' | 'localTransactionCount' | 'programCount',
+    number
+  >,
   perProgram: number,
 ) {
+  const { way, localReadCount, localTransactionCount, programCount } = runner;
   // A few programs may well make no read that can be local.
   if (way !== 'localReads' || programCount < 20) return;
   if (localReadCount < perProgram * programCount)
     throw new Error(`${programCount} programs had only ${localReadCount} local reads`);
+  if (localTransactionCount < programCount / 10)
+    throw new Error(
+      `${programCount} programs had only ${localTransactionCount} local transactions`,
+    );
 }

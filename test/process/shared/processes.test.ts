@@ -5,7 +5,7 @@ import { closeSync, openSync, readFileSync, statSync, writeFileSync } from 'node
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { connect, open, openShared } from '../../../src/index.ts';
+import { codecs, connect, declareTable, open, openShared, required } from '../../../src/index.ts';
 import type { PortableConnection } from '../../../src/index.ts';
 import { readHolderRecord } from '../../../src/io/index.ts';
 import { PATIENT, kill, scratchFolder, start } from '../../support/processes.ts';
@@ -30,6 +30,13 @@ async function bank() {
       values: { 'f:n': 0n },
     }));
     await db.table('accounts').batch(accounts);
+    await declareTable(db, {
+      name: 'badges',
+      fields: { token: required(codecs.text) },
+      indexes: { byToken: { on: ['token'], unique: true } },
+      ttl: '1h',
+      expiry: 'record',
+    });
   }
   const log = openSync(`${top}/acknowledged`, 'a');
   onTestFinished(() => closeSync(log));
@@ -38,7 +45,11 @@ async function bank() {
   let failure = '';
   const addWorker = () => {
     const words = [path.join(import.meta.dirname, 'worker.mjs'), folder, `w${names++}`];
-    const child = spawn(process.execPath, words, { stdio: ['pipe', 'ignore', 'pipe', log] });
+    // A holder under a test runner would keep the table with a TTL to itself.
+    const child = spawn(process.execPath, words, {
+      env: {},
+      stdio: ['pipe', 'ignore', 'pipe', log],
+    });
     onTestFinished(() => kill(child));
     child.stderr!.on('data', (text) => (failure += text));
     workers.set(child.pid!, child);
@@ -69,10 +80,11 @@ async function bank() {
       const extra = (stored.get(lane) ?? 0n) - BigInt(acknowledged.get(lane) ?? 0);
       expect([0n, 1n], lane).toContain(extra);
     }
-    const localReads = new Map(
-      lines.map((line) => [line.split('-')[1], Number(line.split(' ')[2])]),
-    );
-    return { writes: lines.length, localReads: [...localReads.values()].reduce((a, b) => a + b) };
+    const sumOf = (column: number) => {
+      const last = new Map(lines.map((line) => [line.split('-')[1], line.split(' ')[column]]));
+      return [...last.values()].reduce((sum, count) => sum + Number(count), 0);
+    };
+    return { writes: lines.length, localReads: sumOf(2), localTransactions: sumOf(3) };
   };
   const fail = (error: unknown) => void (failure += String(error));
   return { top, folder, workers, addWorker, until, progress, fail, finish };
@@ -124,9 +136,10 @@ test('50 kills of the holder lose and repeat nothing, and backups from outside r
   await progress();
   isDone = true;
   await backingUp;
-  const { writes, localReads } = await finish();
+  const { writes, localReads, localTransactions } = await finish();
   expect(writes).toBeGreaterThan(2000);
   expect(localReads).toBeGreaterThan(500);
+  expect(localTransactions).toBeGreaterThan(200);
   expect(backups.length).toBeGreaterThanOrEqual(5);
   const step = Math.ceil(backups.length / 8);
   for (const id of backups.filter((_, i) => i % step === 0)) {

@@ -1,16 +1,24 @@
 /**
  * Works on a shared folder until its input ends. Arguments: the folder and a name. Each lane counts
  * its own writes in the store, so one that is lost or repeated fails the worker at once. Every
- * acknowledged write is printed as `lane count`, followed by the worker's number of local reads.
+ * acknowledged write is printed as `lane count`, followed by the worker's numbers of local reads and
+ * local transactions.
  */
 import assert from 'node:assert/strict';
 import { writeSync } from 'node:fs';
-import { openShared } from '../../../dist/bundle/library.js';
+import { codecs, declareTable, openShared, required } from '../../../dist/bundle/library.js';
 
 const [folder, name] = process.argv.slice(2);
 const ACCOUNTS = 20;
 const db = await openShared(folder, { localReads: Number(name.slice(1)) % 4 === 0 || 'eager' });
 const [counter, accounts] = [db.table('counter'), db.table('accounts')];
+const badges = await declareTable(db, {
+  name: 'badges',
+  fields: { token: required(codecs.text) },
+  indexes: { byToken: { on: ['token'], unique: true } },
+  ttl: '1h',
+  expiry: 'record',
+});
 const anyAccount = () => `a${Math.floor(Math.random() * ACCOUNTS)}`;
 let isStopped = false;
 process.stdin.on('end', () => (isStopped = true)).resume();
@@ -36,6 +44,22 @@ async function transfer(lane, count) {
   assert.equal((await db.transact(work, { attemptsMax: 1000 })).value, count);
 }
 
+/** Moves a unique value in a table with a TTL, beside an unawaited write and some flushes. */
+async function renew(lane, count) {
+  const token = `${lane} ${count}`;
+  const put = counter.put(lane, { 'f:n': count - 1n });
+  const work = async (tx) => {
+    const own = badges.within(tx);
+    const found = await own.index('byToken').get([`${lane} ${count - 1n}`]);
+    own.put(lane, { token });
+    return [found?.row, (await tx.table('counter').increment(lane, { 'f:n': 1 }))['f:n']];
+  };
+  const [{ value }] = await Promise.all([db.transact(work, { attemptsMax: 1000 }), put]);
+  assert.deepEqual(value, [count === 1n ? undefined : lane, count]);
+  // A kill may leave the outcome of a flush unknown.
+  if (count % 50n === 0n) await db.admin.flush('badges').catch(() => undefined);
+}
+
 async function audit(_, count) {
   const rows = await accounts.scan(count % 2n ? { maxResultSizeBytes: 100 } : {}).toArray();
   assert.equal(rows.length, ACCOUNTS);
@@ -49,9 +73,10 @@ async function run(step, index) {
   const lane = `${step.name}-${name}-${index}`;
   for (let count = 1n; !isStopped; count++) {
     await step(lane, count);
-    if (step !== audit) writeSync(3, `${lane} ${count} ${db.localReadCount}\n`);
+    if (step !== audit)
+      writeSync(3, `${lane} ${count} ${db.localReadCount} ${db.localTransactionCount}\n`);
   }
 }
 
-await Promise.all([increment, increment, swap, transfer, audit].map(run));
+await Promise.all([increment, increment, swap, transfer, renew, audit].map(run));
 await db.close();
