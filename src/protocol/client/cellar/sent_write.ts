@@ -93,6 +93,7 @@ export function packInto(
     );
     for (const value of write.values) values.push(value);
   }
-  args.splice(0, 2, out.take(), values);
+  args[0] = out.take();
+  args[1] = values;
   return out.listeners;
 }
