@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'no
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
+import { OWN_PEER } from '../../../../src/io/index.ts';
 import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
 import { connect, connectOverHttp } from '../../../../src/protocol/client/index.ts';
 import { decodeValues, encodeCall } from '../../../../src/protocol/wire/extension/index.ts';
@@ -144,7 +145,10 @@ describe.each([
           expect(await request(method, `${rest}/${path}`), `${method} ${path}`).toBe(401);
 
       const extension = await FrameClient.connect(rpc!, { service: 'CellarService' });
-      for (const kind of ['connection', 'admin', 'session', 'transactions', 'xa', 'table']) {
+      // A greeting with the right credentials must not admit the later calls of its socket.
+      const right = 'token' in credentials ? 'Bearer right' : basic('root:right');
+      await extension.call('Invoke', encodeCall(right, ['session'], 'hello', [OWN_PEER], [], 0));
+      for (const kind of 'connection admin session transactions xa table writes'.split(' ')) {
         for (const method of METHODS as Set<string>) {
           const call = encodeCall(authorization, [kind, 'payroll'], method, ['payroll'], [], 0);
           const { message } = await extension.call('Invoke', call);
