@@ -3,11 +3,13 @@ import { nextTurn, realEnv } from '../../io/index.ts';
 import { partFormOf } from '../model/column_types/key_parts.ts';
 import type { FoldSpec, FoldType } from '../model/records/fold_spec.ts';
 import { typeOfPart } from '../model/records/fold_value.ts';
-import { SUM_WIDTH, type Groups } from '../model/records/groups.ts';
+import { SUM_WIDTH, countOf, type GroupLists } from '../model/records/groups.ts';
 import { setEntry } from './record_reads.ts';
 
-/** Sorting or decoding so many takes about 5 ms. */
+/** Decoding so many takes about 5 ms, as does a pass of the sort over four times as many. */
 const GROUPS_PER_TURN = 8192;
+/** More groups than `Groups` can hold. */
+const INDEXES = 2 ** 20;
 const LIMB = 2 ** 16;
 const SIGN = 1 << 31;
 const scratch = new DataView(new ArrayBuffer(8));
@@ -20,22 +22,23 @@ export class TotalsDecoder {
   readonly #table: string;
   readonly #spec: FoldSpec;
   readonly #names: Names;
-  readonly #groups: Groups;
+  readonly #groups: GroupLists;
+  readonly #width: number;
   /** The offset after the value that was read last. */
   #at = 0;
 
-  constructor(table: string, spec: FoldSpec, names: Names, groups: Groups) {
+  constructor(table: string, spec: FoldSpec, names: Names, groups: GroupLists) {
     this.#table = table;
     this.#spec = spec;
     this.#names = names;
     this.#groups = groups;
+    this.#width = 1 + SUM_WIDTH * spec.sum.length;
   }
 
-  /** Returns the result without `groupBy`. */
+  /** Returns the result without `groupBy`. The lists are empty if there was no row. */
   totals(): object {
-    const group = this.#groups.find('');
-    const [sum, min, max] = [this.#sums(group), this.#extremes(group, 0), this.#extremes(group, 1)];
-    return { count: this.#groups.count, sum, min, max };
+    const [sum, min, max] = [this.#sums(0), this.#extremes(0, 0), this.#extremes(0, 1)];
+    return { count: countOf(this.#groups), sum, min, max };
   }
 
   /** Returns the groups in the order of their values, and yields to the event loop if they are many. */
@@ -52,7 +55,7 @@ export class TotalsDecoder {
       this.#at = 0;
       all.push({
         group: types.map((type) => (name[this.#at++] === '\0' ? this.#read(name, type) : null)),
-        count: groups.numbers[at * groups.width],
+        count: groups.numbers[at * this.#width],
         sum: this.#sums(at),
         min: this.#extremes(at, 0),
         max: this.#extremes(at, 1),
@@ -62,14 +65,14 @@ export class TotalsDecoder {
   }
 
   #sums(group: number): Values {
-    const { numbers, width } = this.#groups;
+    const { numbers } = this.#groups;
     const sums: Values = {};
     for (let i = 0; i < this.#names.sum.length; i++) {
       const [name, { type }] = [this.#names.sum[i]!, this.#spec.sum[i]!];
-      const at = group * width + 1 + SUM_WIDTH * i;
-      const first = numbers[at]!;
+      const at = group * this.#width + 1 + SUM_WIDTH * i;
+      const first = numbers[at] ?? 0;
       if (type !== 'double') setEntry(sums, name, this.#integerSum(name, type, at));
-      else setEntry(sums, name, Number.isFinite(first) ? first + numbers[at + 1]! : first);
+      else setEntry(sums, name, Number.isFinite(first) ? first + (numbers[at + 1] ?? 0) : first);
     }
     return sums;
   }
@@ -79,8 +82,8 @@ export class TotalsDecoder {
     let sum = 0;
     let areLimbsExact = true;
     for (let i = at; i < at + SUM_WIDTH; i++) {
-      sum = sum * LIMB + numbers[i]!;
-      areLimbsExact &&= Number.isSafeInteger(numbers[i]);
+      sum = sum * LIMB + (numbers[i] ?? 0);
+      areLimbsExact &&= Number.isSafeInteger(numbers[i] ?? 0);
     }
     if (areLimbsExact && Number.isSafeInteger(sum)) return type === 'long' ? BigInt(sum) : sum;
     if (areLimbsExact && type === 'long')
@@ -92,9 +95,10 @@ export class TotalsDecoder {
 
   /** Returns the least values for `side` 0, and the greatest for 1. */
   #extremes(group: number, side: 0 | 1): Values {
-    const { extremes, extremeCount } = this.#groups;
+    const { extremes } = this.#groups;
+    const { min, max } = this.#spec;
     const list = side === 0 ? 'min' : 'max';
-    const first = group * extremeCount + side * this.#spec.min.length;
+    const first = group * (min.length + max.length) + side * min.length;
     const values: Values = {};
     for (let i = 0; i < this.#names[list].length; i++) {
       const form = extremes[first + i] ?? null;
@@ -114,36 +118,49 @@ export class TotalsDecoder {
       const bytes = Buffer.from(plain, 'latin1');
       return type === 'text' ? bytes.toString() : bytes;
     }
-    const high = this.#word(form) ^ SIGN;
+    const high = wordAt(form, (this.#at += 4) - 4) ^ SIGN;
     if (type === 'int') return high;
-    const low = this.#word(form);
+    const low = wordAt(form, (this.#at += 4) - 4);
     if (type === 'date') return new Date(high * 2 ** 32 + (low >>> 0));
     const isInverted = type === 'double' && high < 0;
     scratch.setInt32(0, isInverted ? ~high ^ SIGN : high);
     scratch.setInt32(4, isInverted ? ~low : low);
     return type === 'double' ? scratch.getFloat64(0) : scratch.getBigInt64(0);
   }
-
-  #word(form: string): number {
-    let word = 0;
-    for (let i = 0; i < 4; i++) word = (word << 8) | form.charCodeAt(this.#at++);
-    return word;
-  }
 }
 
-/** Returns the indexes of distinct names in their order. It sorts runs, and merges them in pairs. */
+/**
+ * Returns the indexes of names in their order. No name begins with another. It sorts numbers that have
+ * four characters and an index, and then each run of equal characters by the next four.
+ */
 async function sortedIndexes(names: readonly string[]): Promise<number[]> {
-  const compare = (a: number, b: number): number => (names[a]! < names[b]! ? -1 : 1);
-  const sort = async (from: number, to: number): Promise<number[]> => {
-    if (to - from <= GROUPS_PER_TURN)
-      return Array.from({ length: to - from }, (_, i) => from + i).sort(compare);
-    const middle = (from + to) >> 1;
-    const first = await sort(from, middle);
+  const keys = Float64Array.from(names.keys());
+  const runs = names.length < 2 ? [] : [{ from: 0, to: names.length, depth: 0 }];
+  let work = 0;
+  for (let run; (run = runs.pop()) !== undefined;) {
+    const { from, to, depth } = run;
+    for (let i = from; i < to; i++) {
+      const index = keys[i]! % INDEXES;
+      keys[i] = (wordAt(names[index]!, depth) >>> 0) * INDEXES + index;
+    }
+    keys.subarray(from, to).sort();
+    for (let first = from, next = from; first < to; first = next) {
+      const end = (Math.floor(keys[first]! / INDEXES) + 1) * INDEXES;
+      while (next < to && keys[next]! < end) next++;
+      if (next - first > 1) runs.push({ from: first, to: next, depth: depth + 4 });
+    }
+    if ((work += to - from) < 4 * GROUPS_PER_TURN) continue;
+    work = 0;
     await pause();
-    // V8's sort finds the two runs, and only merges them.
-    return first.concat(await sort(middle, to)).sort(compare);
-  };
-  return sort(0, names.length);
+  }
+  return Array.from(keys, (key) => key % INDEXES);
+}
+
+/** Characters beyond the end count as 0. */
+function wordAt(form: string, at: number): number {
+  let word = 0;
+  for (let i = at; i < at + 4; i++) word = (word << 8) | (i < form.length ? form.charCodeAt(i) : 0);
+  return word;
 }
 
 const pause = (): Promise<void> => nextTurn(realEnv({ workersMax: 0 }).timers);

@@ -8,12 +8,15 @@ import type { Pool, RequestMemory } from '../../protocol/budget/index.ts';
 /** A step reads about as many rows as a page of a scan, and its groups take no more memory. */
 const STEP_PAGES = 8;
 const STEP_BYTES = 2 * 1024 * 1024;
+/** A client in this process has no timeout and gets no copy, and longer steps spare it their merging. */
+const DIRECT_SCALE = 16;
 
 export class FoldPages {
   hasEnded = false;
   readonly #spec: FoldSpec;
   readonly #run: ReturnType<ReturnType<Caller['table']>['foldInPages']>;
   readonly #pool: Pool;
+  readonly #scale: number;
 
   /** Throws IllegalArgumentException. */
   constructor(
@@ -22,7 +25,9 @@ export class FoldPages {
     table: string,
     options: ScanOptions,
     sent: unknown,
+    isDirect: boolean = false,
   ) {
+    this.#scale = isDirect ? DIRECT_SCALE : 1;
     this.#spec = parseFoldSpec(sent);
     this.#run = caller.table(table).foldInPages(options, this.#spec);
     this.#pool = memory.pool('scanners');
@@ -34,11 +39,11 @@ export class FoldPages {
     const { groups } = run.fold;
     let countedBytes = 0;
     try {
-      for (let page = 0; page < STEP_PAGES && !this.hasEnded; page++) {
+      for (let page = 0; page < this.#scale * STEP_PAGES && !this.hasEnded; page++) {
         if ((await run.pages.next()).done === true) this.hasEnded = true;
         this.#pool.add(groups.bytes - countedBytes);
         countedBytes = groups.bytes;
-        if (countedBytes >= STEP_BYTES || this.#pool.freeBytes < 0) break;
+        if (countedBytes >= this.#scale * STEP_BYTES || this.#pool.freeBytes < 0) break;
       }
     } catch (error) {
       // A stored value that does not fit is the caller's RangeError, and no failure of the server.

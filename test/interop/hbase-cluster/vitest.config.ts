@@ -23,6 +23,7 @@ const PROJECTS = {
     'test/process/cli/bench.test.ts',
     'test/unit/protocol/client/copying.test.ts',
     'test/unit/tools/migration/cluster_schemas.test.ts',
+    'test/model/totals/totals.test.ts',
     KEYS,
     'test/interop/hbase-cluster/prefix.cluster.ts',
   ],

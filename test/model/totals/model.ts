@@ -31,7 +31,9 @@ export const DECLARATION = {
   },
 } as const;
 
-export type Values = Record<string, any>;
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- the options and results vary
+export type Any = any;
+export type Values = Record<string, Any>;
 export interface Row {
   readonly key: unknown[];
   readonly values: Values;
@@ -113,7 +115,7 @@ export function randomQuery(random: SeededRandom): Query {
   return { index, options };
 }
 
-function valueOf({ key, values }: Row, name: string | number): any {
+function valueOf({ key, values }: Row, name: string | number): Any {
   if (typeof name === 'number') return key[name];
   if (name === 'extra:a') return values['extra']?.a ?? null;
   const value = values[name] ?? (name === 'cents' ? 7 : null);
@@ -121,7 +123,7 @@ function valueOf({ key, values }: Row, name: string | number): any {
 }
 
 /** Text sorts by its UTF-8. NaN follows the numbers, and a missing value follows all. */
-function compare(a: any, b: any): number {
+function compare(a: Any, b: Any): number {
   if (a === null || b === null) return Number(a === null) - Number(b === null);
   if (typeof a === 'string' || a instanceof Uint8Array)
     return Buffer.compare(Buffer.from(a), Buffer.from(b));
@@ -145,7 +147,7 @@ function isSelected(row: Row, { index, options }: Query, indexes: Values): boole
 }
 
 function totalsOf(rows: readonly Row[], { sum = [], min = [], max = [] }: Values): Values {
-  const by = (names: string[], total: (values: any[], name: string) => unknown): Values => {
+  const by = (names: string[], total: (values: Any[], name: string) => unknown): Values => {
     const valuesOf = (name: string): unknown[] =>
       rows.map((row) => valueOf(row, name)).filter((value) => value !== null);
     return Object.fromEntries(names.map((name) => [name, total(valuesOf(name), name)]));
@@ -160,7 +162,7 @@ function totalsOf(rows: readonly Row[], { sum = [], min = [], max = [] }: Values
 }
 
 /** Returns what `aggregate` must return. */
-export function expectedOf(all: Iterable<Row>, query: Query, indexes: Values): any {
+export function expectedOf(all: Iterable<Row>, query: Query, indexes: Values): Any {
   const rows = [...all].filter((row) => isSelected(row, query, indexes));
   const groupBy: (string | number)[] | undefined = query.options['groupBy'];
   if (groupBy === undefined) return totalsOf(rows, query.options);

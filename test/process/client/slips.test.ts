@@ -328,7 +328,8 @@ const OTHER_CALLS: Readonly<Record<string, Call>> = {
 const OTHERS: Readonly<Record<string, string>> = {
   db: 'close recordExport commitOf commitRecords followRows touchedRows httpUrl callServer clusterStatus',
   admin: 'clusterStatus',
-  table: 'atReadPoint completeIndex fillIndex refreshIndex noteUniqueIndex readLocally',
+  table: `atReadPoint completeIndex fillIndex refreshIndex noteUniqueIndex readLocally fold
+    foldInPages`,
   transactions: `pending known adopt setKnob close loadCells streamLoad end isActive forget heuristic
     read withRuns`,
   xa: 'rollbackStatus',

@@ -15,12 +15,16 @@ const GROUPS_BYTES_MAX = 32 * 1024 * 1024;
 const GROUP_BYTES = 200;
 const VALUE_BYTES = 32;
 
-interface GroupLists {
+/** The groups of some rows. */
+export interface GroupLists {
   readonly names: string[];
   readonly numbers: number[];
   /** For each group, its least values and then its greatest. */
   readonly extremes: (string | null)[];
 }
+
+/** Returns the number of rows of a fold without `groupBy`. */
+export const countOf = ({ numbers }: GroupLists): number => numbers[0] ?? 0;
 
 /** One page of a fold on a server. */
 export interface FoldStep extends GroupLists {
@@ -51,11 +55,6 @@ export class Groups implements GroupLists {
     this.#spec = spec;
     this.width = 1 + SUM_WIDTH * spec.sum.length;
     this.extremeCount = spec.min.length + spec.max.length;
-  }
-
-  /** The number of rows, for a fold without `groupBy`. */
-  get count(): number {
-    return this.numbers[0] ?? 0;
   }
 
   /** Returns the index of a group, which it adds if it is new. */

@@ -48,7 +48,7 @@ const DECODERS = new WeakSet<object>();
 
 /** Returns whether a key's values are those of its parts, which a key of a program's making may change. */
 export const isOrderedKey = (key: OrderedKey<unknown> | undefined): key is OrderedKey<unknown> =>
-  key !== undefined && DECODERS.has(key.decode);
+  key !== undefined && DECODERS.has(Reflect.get(key, 'decode'));
 
 interface Part extends PartForm {
   readonly codec: Codec<unknown>;
@@ -100,7 +100,7 @@ export function orderedKey<P extends readonly [KeyPart, ...KeyPart[]]>(
       }
     },
   };
-  DECODERS.add(ordered.decode);
+  DECODERS.add(Reflect.get(ordered, 'decode'));
   return ordered;
 }
 

@@ -4,6 +4,7 @@ import { IllegalArgumentException, encodeShown, splitParts } from '../../model/i
 import type { IndexEntries, Page, PortableConnection, Result } from '../../model/index.ts';
 import type { ScanOptions, Scanner, Table } from '../../model/index.ts';
 import { countSpecOf } from '../../model/records/fold_spec.ts';
+import { countOf } from '../../model/records/groups.ts';
 import { refuseUnsetPrefix } from '../../front/reads.ts';
 import { rowFilterOf } from '../value_filters.ts';
 import { rangeOf } from './index_range.ts';
@@ -50,7 +51,7 @@ export class UntypedIndex {
   /** Returns the number of rows that `scan` would return. */
   async count(range: UntypedRange): Promise<number> {
     const query = this.#query(range);
-    return (await foldIndex(this.#table, this.#known, this.#name, query, countSpecOf([]))).count;
+    return countOf(await foldIndex(this.#table, this.#known, this.#name, query, countSpecOf([])));
   }
 
   /** Returns a page, which ends at the limit or with the record that reaches `bytesMax`. */

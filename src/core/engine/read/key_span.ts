@@ -46,13 +46,19 @@ export class KeySpan {
   }
 }
 
-function hashOf(words: DataView, from: number, length: number): number {
-  const end = from + length;
+const mix = (hash: number, word: number): number =>
+  Math.imul(hash ^ (hash >>> 15) ^ word, 0x9e3779b1);
+
+/** Of a long key it takes the last two words and two others. A poor hash only rules fewer keys out. */
+function hashOf(words: DataView, at: number, length: number): number {
   let hash = 0;
-  let at = from;
-  for (; at + 4 <= end; at += 4)
-    hash = Math.imul(hash ^ (hash >>> 15) ^ words.getInt32(at, true), 0x9e3779b1);
-  for (; at < end; at++) hash = Math.imul(hash ^ (hash >>> 15) ^ words.getUint8(at), 0x9e3779b1);
+  if (length < 8) for (let i = 0; i < length; i++) hash = mix(hash, words.getUint8(at + i));
+  else {
+    hash = mix(hash, words.getInt32(at + (length >> 2), true));
+    hash = mix(hash, words.getInt32(at + (length >> 1), true));
+    hash = mix(hash, words.getInt32(at + length - 8, true));
+    hash = mix(hash, words.getInt32(at + length - 4, true));
+  }
   return hash >>> (32 - HASH_BITS);
 }
 

@@ -3,7 +3,7 @@ import { compareBytes } from '../../../base/cell/index.ts';
 import type { ScanRequest } from '../../../base/front/index.ts';
 import { Fold } from '../../../base/model/records/fold.ts';
 import type { FoldSpec } from '../../../base/model/records/fold_spec.ts';
-import { Groups, type FoldStep } from '../../../base/model/records/groups.ts';
+import { Groups, type FoldStep, type GroupLists } from '../../../base/model/records/groups.ts';
 import type { ScanPage } from '../../wire/extension/index.ts';
 import { codeOf } from '../rpc/session.ts';
 import { scanOptions } from './arguments.ts';
@@ -19,12 +19,12 @@ export function foldRemotely(
   table: string,
   request: ScanRequest,
   spec: FoldSpec,
-): Promise<Groups> {
+): Promise<GroupLists> {
   const own = invoker.withSignal(request.spec.signal);
-  const ask = (by: Invoker): Promise<Groups> => foldInSteps(by, table, request, spec);
+  const ask = (by: Invoker): Promise<GroupLists> => foldInSteps(by, table, request, spec);
   // An index has tried its own local read.
   if (spec.index !== undefined || !isPlainRead(request.spec)) return ask(own);
-  const read = async (local: LocalTable): Promise<Groups> =>
+  const read = async (local: LocalTable): Promise<GroupLists> =>
     new Fold(table, spec).addAll(await local.scan(request));
   return own.readLocally(table, null, read, ask);
 }
@@ -34,7 +34,7 @@ async function foldInSteps(
   table: string,
   { spec: scan, asOf: given }: ScanRequest,
   spec: FoldSpec,
-): Promise<Groups> {
+): Promise<GroupLists> {
   const groups = new Groups(spec);
   let asOf = given;
   const open = (from: Uint8Array, fold: FoldSpec): Promise<FoldPage> => {
@@ -46,6 +46,7 @@ async function foldInSteps(
     for (;;) {
       const [step] = page.results;
       if (step.refusal !== null) throw new RangeError(step.refusal);
+      if (page.id === null && groups.names.length === 0) return step;
       groups.merge(step);
       if (page.id === null) return groups;
       asOf = page.asOf ?? asOf;

@@ -1,6 +1,6 @@
 /** The refusals, limits and steps of `aggregate`. test/model/totals compares its results with a model. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test, vi, type MockInstance } from 'vitest';
 import { codecs, connect, declareTable, mapOf, open, openShared } from '../../../../src/index.ts';
 import { orderedKey, required, startServer, typedTable } from '../../../../src/index.ts';
 import { Fold } from '../../../../src/base/model/records/fold.ts';
@@ -15,6 +15,9 @@ import { FoldPages } from '../../../../src/server/extension/fold_pages.ts';
 import { scratchFolder } from '../../../support/processes.ts';
 import { WAYS, reach } from '../../../support/ways.ts';
 
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- the options and results vary
+type Any = any;
+
 const { text, int, long, double, date } = codecs;
 const key = orderedKey('text', 'int');
 const fields = { meter: required(text), cents: int, at: date, note: text, ratio: double };
@@ -23,7 +26,7 @@ const EVENTS = { name: 'events', key, fields, indexes: { byMeter: { on: ['meter'
 afterEach(() => void vi.restoreAllMocks());
 
 /** Each record has a group of its own, and its number as `cents`. */
-async function filled(db: any, count: number, more: object = {}): Promise<any> {
+async function filled(db: Any, count: number, more: object = {}): Promise<Any> {
   const events = await declareTable(db, { ...EVENTS, ...more });
   const operationOf = (i: number) => ({ put: ['acme', i], values: { meter: `m${i}`, cents: i } });
   for (let at = 0; at < count; at += 2000) {
@@ -36,17 +39,19 @@ async function filled(db: any, count: number, more: object = {}): Promise<any> {
 const sumBelow = (count: number): number => (count * (count - 1)) / 2;
 
 function shortenPages(rows: number): void {
-  const { fetch } = EmbeddedScanner.prototype;
+  const fetch = Reflect.get(EmbeddedScanner.prototype, 'fetch');
   vi.spyOn(EmbeddedScanner.prototype, 'fetch').mockImplementation(function (this: EmbeddedScanner) {
     return fetch.call(this, rows);
   });
 }
 
 /** Runs `before` ahead of each step of a fold on a server, with the number of that step. */
-function beforeSteps(before: (step: number) => unknown): void {
-  const { fetch } = FoldPages.prototype;
+function beforeSteps(before: (step: number) => unknown): MockInstance {
+  const fetch = Reflect.get(FoldPages.prototype, 'fetch');
   let steps = 0;
-  vi.spyOn(FoldPages.prototype, 'fetch').mockImplementation(async function (this: FoldPages) {
+  return vi.spyOn(FoldPages.prototype, 'fetch').mockImplementation(async function (
+    this: FoldPages,
+  ) {
     await before(++steps);
     return fetch.call(this);
   });
@@ -91,7 +96,7 @@ describe.each([...WAYS, 'native'] as const)('on %s', (way) => {
     ['a time that is no Date', 'at', 2n ** 62n, { min: ['at'] }],
     ['a key of another form', null, 'x', { sum: ['cents'] }],
   ])('%s throws RangeError, as in a scan', async (_, name, value, options) => {
-    const db: any = await reach(way);
+    const db: Any = await reach(way);
     const events = await filled(db, 0, { indexes: {} });
     await events.put(['acme', 1], { meter: 'api', note: 'a', at: new Date(0) });
     const row = name === null ? 'stray' : key.encode(['acme', 2]);
@@ -109,6 +114,7 @@ describe.each([...WAYS, 'native'] as const)('on %s', (way) => {
     const signal = AbortSignal.abort(new Error('stopped'));
     await expect(events.aggregate({ signal })).rejects.toThrow('stopped');
     const options = { prefix: ['none'], sum: ['cents'], max: ['at'] };
+    expect((await events.aggregate({ ...options, sum: ['ratio'] })).sum).toEqual({ ratio: 0 });
     const none = { count: 0, sum: { cents: 0 }, min: {}, max: { at: null } };
     expect(await events.aggregate(options)).toEqual(none);
     expect(await events.aggregate({ ...options, groupBy: ['meter'] })).toEqual([]);
@@ -116,7 +122,7 @@ describe.each([...WAYS, 'native'] as const)('on %s', (way) => {
 });
 
 test.each(WAYS)('on %s, a read of the past finds a later map empty', async (way) => {
-  const db: any = await reach(way);
+  const db: Any = await reach(way);
   await filled(db, 3);
   const asOf = await db.tso();
   const events = await filled(db, 0, { fields: { ...fields, extra: mapOf(long) } });
@@ -147,7 +153,7 @@ test('doubles are summed with compensation', async () => {
 test('a sum of int is exact up to 2^53, and throws beyond', () => {
   const schema = new RecordSchema('t', { cents: int }, undefined, 'd');
   const { spec, decode } = planTotals(schema, { sum: ['cents'] });
-  const totalsOf = (count: number): any => {
+  const totalsOf = (count: number): Any => {
     const groups = new Groups(spec);
     // The limbs of `count` times the greatest int.
     groups.merge({
@@ -175,7 +181,7 @@ test('a transaction conflicts with a write to its range, and a prefix one reads 
   expect(counts).toEqual([3, 4]);
   const refusalOf = (method: string): Promise<string> =>
     events
-      .transact({ prefix: ['acme'] }, (tx: any) => tx.index('byMeter')[method]())
+      .transact({ prefix: ['acme'] }, (tx: Any) => tx.index('byMeter')[method]())
       .catch(({ message }: Error) => message);
   expect(await refusalOf('aggregate')).toBe(await refusalOf('scan'));
 });
@@ -186,14 +192,14 @@ const other = AsyncLocalStorage.snapshot();
 test.each(['open', 'connect'] as const)(
   'on %s, 50,000 groups fit and leave the event loop turns, and too many are refused',
   async (way) => {
-    const events = await filled(await reach(way, { logSegmentBytes: undefined }), 50_000, {
+    const events = await filled(await reach(way), 50_000, {
       indexes: {},
     });
     let [turns, turnsOfFold] = [0, 0];
     const tick = (): void => void (turns++, (timer = setImmediate(tick)));
     let timer = setImmediate(tick);
     onTestFinished(() => clearImmediate(timer));
-    const { find } = Groups.prototype;
+    const find = Reflect.get(Groups.prototype, 'find');
     Groups.prototype.find = function (name) {
       turnsOfFold = turns;
       return find.call(this, name);
@@ -217,15 +223,15 @@ test('timeoutMs limits each step, and not the whole fold', async () => {
   await using db = await connect(`hbase+rpc://${server.addresses.rpc}`);
   const events = (await filled(db, 400)).within(db.withOptions({ timeoutMs: 1500 }));
   shortenPages(2);
-  beforeSteps(() => new Promise((resolve) => setTimeout(resolve, 70)));
+  const steps = beforeSteps(() => new Promise((resolve) => setTimeout(resolve, 70)));
   expect((await events.aggregate({ sum: ['cents'] })).sum.cents).toBe(sumBelow(400));
-  expect(FoldPages.prototype.fetch).toHaveBeenCalledTimes(26);
+  expect(steps).toHaveBeenCalledTimes(26);
 });
 
 test.each([
-  ['a table', 2, (events: any) => events],
-  ['an index', 2, (events: any) => events.index('byMeter')],
-  ['a table', 3, (events: any) => events],
+  ['a table', 2, (events: Any) => events],
+  ['an index', 2, (events: Any) => events.index('byMeter')],
+  ['a table', 3, (events: Any) => events],
 ])('a fold of %s keeps its read point in a hand-over among %i', async (_, callers, sourceOf) => {
   const folder = scratchFolder();
   const holder = await openShared(folder);
@@ -234,7 +240,7 @@ test.each([
   const events = await filled(db, 4000);
   shortenPages(10);
   let closed: Promise<unknown> = Promise.resolve();
-  beforeSteps(async (step) => {
+  const steps = beforeSteps(async (step) => {
     // The later steps are slow, so that the holder closes before their end.
     if (step > 2 && holder.isHolder) await new Promise((resolve) => setTimeout(resolve, 200));
     if (step !== 2) return;
@@ -244,7 +250,7 @@ test.each([
   const { count, sum } = await sourceOf(events).aggregate({ sum: ['cents'] });
   await closed;
   expect([count, sum.cents]).toEqual([4000, sumBelow(4000)]);
-  expect(new Set(vi.mocked(FoldPages.prototype.fetch).mock.contexts).size).toBeGreaterThan(1);
+  expect(new Set(steps.mock.contexts).size).toBeGreaterThan(1);
 });
 
 test('an index scans the records that lie together, and looks scattered ones up', async () => {
@@ -258,6 +264,19 @@ test('an index scans the records that lie together, and looks scattered ones up'
   expect(scans).not.toHaveBeenCalled();
   expect(await events.index('byCents').count({ prefix: [2] })).toBe(7600);
   expect(scans).toHaveBeenCalledOnce();
+});
+
+test('the slow log names a fold through an index as it names other such reads', async () => {
+  const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  await using db = await open(undefined, {
+    inMemory: true,
+    logger,
+    slowRequestMs: Number.MIN_VALUE,
+  });
+  const events = await filled(db, 0);
+  logger.warn.mockClear();
+  await events.index('byMeter').count();
+  expect(logger.warn.mock.calls.map(([{ operation }]) => operation)).toContain('index');
 });
 
 describe('a server', () => {
