@@ -80,6 +80,13 @@ export const MUTANTS = [
     to: 'if ((this.looks = (this.looks ?? 0) + 1) % 20 !== 0 && !this.#readHead()) return false;',
   },
   {
+    promise: 'gives the results and errors that it gives',
+    name: 'a local transaction commits after its offer has ended',
+    file: 'src/core/engine/transact/group_commit.ts',
+    from: 'return this.#engine.head.isOffered(this.#snapshot.offerId);',
+    to: 'return true;',
+  },
+  {
     promise: '`transact` is atomic',
     name: 'the conflict test skips the store files',
     file: 'src/core/engine/read/conflict_test.ts',

@@ -153,7 +153,7 @@ export const INDEX_MUTANTS = [
   {
     name: 'indexes: in a transaction, an increment puts its amount',
     file: 'src/core/engine/transact/own_writes.ts',
-    from: 'if (!addCounter(own, to - COUNTER_SIZE, packedIn, heldTo - COUNTER_SIZE)) return null;',
+    from: 'if (!addCounter(own, sumAt, packedIn, heldTo - COUNTER_SIZE)) return null;',
     to: '',
   },
   {

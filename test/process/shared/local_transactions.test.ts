@@ -340,7 +340,7 @@ describe('a local transaction gives the results of the holder', () => {
     const { holder, db } = await pair();
     const seats = await declareSeats(db);
     await seats.put('s1', { guest: 'ann', hall: 'east' });
-    const { commit } = HolderCalls.prototype;
+    const commit = Reflect.get(HolderCalls.prototype, 'commit');
     const held = await declareSeats(holder);
     await seats.get('warm');
     vi.spyOn(HolderCalls.prototype, 'commit').mockImplementationOnce(async function (
