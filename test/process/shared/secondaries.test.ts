@@ -15,6 +15,7 @@ import { Secondaries } from '../../../src/shared/secondaries.ts';
 import type { SecondaryHold } from '../../../src/shared/secondaries.ts';
 import { SecondaryTable } from '../../../src/shared/secondary_table.ts';
 import type { BlockCache } from '../../../src/storage/hfile/index.ts';
+import { Memstore } from '../../../src/storage/region/index.ts';
 import { LogFollower } from '../../../src/storage/wal/index.ts';
 import { openFiles } from '../../support/local_reads.ts';
 import { PATIENT, scratchFolder } from '../../support/processes.ts';
@@ -164,7 +165,9 @@ describe('the next secondary', () => {
     await flushing;
 
     const read = vi.spyOn(LogFollower.prototype, 'read');
+    const insert = vi.spyOn(Memstore.prototype, 'insert');
     const next = await holdNow(secondaries);
+    expect(insert).toHaveBeenCalledTimes(2);
     expect(['t', 'u'].map((name) => storeOf(next, name).memstoreCells)).toEqual([1002, 2]);
     expect(read.mock.results.reduce((sum, { value }) => sum + value, 0)).toBeLessThan(64 * 1024);
   });
