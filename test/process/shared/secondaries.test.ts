@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { toScan } from '../../../src/base/front/index.ts';
-import { OFFER_VERSION } from '../../../src/core/engine/index.ts';
+import { OFFER_VERSION, Replica } from '../../../src/core/engine/index.ts';
 import type { Offer, OpenOptions, Secondary } from '../../../src/core/engine/index.ts';
 import { processMemoryOf } from '../../../src/core/engine/process_memory.ts';
 import { open } from '../../../src/index.ts';
@@ -265,6 +265,20 @@ describe('the next secondary', () => {
     }
     expect(offers.length).toBeGreaterThanOrEqual(wanted.offersMin);
     expect(offers.length).toBeLessThanOrEqual(wanted.offersMax);
+  });
+
+  test('builds on no replay that has failed under a hold', async () => {
+    const { db, secondaries, offers } = await pair();
+    const first = await holdNow(secondaries);
+    await db.table('t').put('a', { 'f:a': '1' });
+    vi.spyOn(Memstore.prototype, 'insert').mockImplementationOnce(() => {
+      throw new RangeError('out of memory');
+    });
+    expect(first.catchUp()).toBe(false);
+    const close = vi.spyOn(Replica.prototype, 'close');
+    await vi.waitUntil(() => close.mock.calls.length > 0 || offers.length > 1, PATIENT);
+    expect(await countRows(await holdNow(secondaries), 't')).toBe(1);
+    expect(offers[1]!.tables.length).toBe(offers[0]!.tables.length);
   });
 
   test('has no table that was dropped or truncated', async () => {
