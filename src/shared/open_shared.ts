@@ -82,7 +82,10 @@ export async function openShared(
     to && BackupSchedule.resolveFolder(env, path, to).then((real) => (realTo = real));
   const followLinks = (name: string): string =>
     (name === to?.replace(/\/+$/, '') ? realTo : null) ?? followAbove(name);
-  const secondaries = localReads ? new Secondaries(env, path, held, localReads === EAGER) : null;
+  const { transactions: _, ...ofEngine } = storeOptions;
+  const secondaries = localReads
+    ? new Secondaries(env, path, ofEngine, localReads === EAGER)
+    : null;
   const transactions =
     secondaries && new LocalTransactions(secondaries, env.timers, localReads === EAGER);
   const membership = new Membership(path, followLinks, held, env, secondaries, transactions);

@@ -94,6 +94,13 @@ describe('a transaction is local', () => {
     expect([commit.mock.calls.length, textOf(await held.get('copy'))]).toEqual([1, 'old']);
   });
 
+  test('also if its caller has options that are not those of the engine', async () => {
+    const backup = { to: scratchFolder() };
+    const options = { backup, transactions: { txn_spill_bytes: 4096 } };
+    const { run } = await pair(options, { ...EAGER, ...options });
+    expect(await run((tx) => add(tx))).toMatchObject({ isLocal: true });
+  });
+
   test('in a group, whose members see each other and have a commit each', async () => {
     const { db, held } = await pair();
     const commit = vi.spyOn(HolderCalls.prototype, 'commit');

@@ -25,6 +25,7 @@ test('every method is allowed or refused', () => {
   const changing = `put delete replace batch mutateRow mutateRows increment append
     checkAndMutate completeIndex fillIndex refreshIndex
     transactBegin transactCall transactCalls transactEnd transactWait commitRecords
+    transactGroup transactOutcome transactRead
     createNamespace alterNamespace dropNamespace createTable alterTable addFamily modifyFamily
     dropFamily enableTable disableTable truncateTable dropTable flush compact vacuum bulkLoad split
     mergeRegions normalize setSwitch snapshot deleteSnapshot cloneSnapshot restoreSnapshot
