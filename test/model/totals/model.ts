@@ -31,7 +31,7 @@ export const DECLARATION = {
   },
 } as const;
 
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- the options and results vary
+// oxlint-disable-next-line typescript/no-explicit-any
 export type Any = any;
 export type Values = Record<string, Any>;
 export interface Row {

@@ -7,7 +7,7 @@ import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ConnectionException, codecs, declareTable, openReadOnly } from '../../../src/index.ts';
 import { Fold } from '../../../src/base/model/records/fold.ts';
 import { EmbeddedScanner } from '../../../src/core/engine/api/scanner.ts';
-import { KeySpan } from '../../../src/core/engine/read/key_span.ts';
+import { KeyProbe, KeySpan } from '../../../src/core/engine/read/key_span.ts';
 import { seeded, type SeededRandom } from '../../../src/io/index.ts';
 import { FoldPages } from '../../../src/server/extension/fold_pages.ts';
 import { BACKENDS, dropAll, uniqueName } from '../../support/backends.ts';
@@ -26,12 +26,15 @@ afterEach(() => void vi.restoreAllMocks());
 /** Lets the test choose an index's plan, makes the pages short, and loses some of a server's steps. */
 function steer(random: SeededRandom) {
   const state = { plan: 'chosen' as (typeof PLANS)[number], resumed: 0 };
-  const finish = Reflect.get(KeySpan.prototype, 'finish');
-  vi.spyOn(KeySpan.prototype, 'finish').mockImplementation(function (this: KeySpan) {
-    const span = finish.call(this);
-    if (state.plan === 'chosen') return span;
-    this.count = state.plan === 'mixed' ? 20 : 1e6;
-    return { ...span, nearCount: state.plan === 'lookups' ? 0 : 1e6 };
+  const hasOneIn = Reflect.get(KeyProbe.prototype, 'hasOneIn');
+  vi.spyOn(KeyProbe.prototype, 'hasOneIn').mockImplementation(function (this: KeyProbe, rows) {
+    return state.plan === 'chosen' ? hasOneIn.call(this, rows) : state.plan !== 'lookups';
+  });
+  // The scan of the records ends after eight rows for each entry.
+  const least = Object.getOwnPropertyDescriptor(KeySpan.prototype, 'least')!;
+  vi.spyOn(KeySpan.prototype, 'least', 'get').mockImplementation(function (this: KeySpan) {
+    if (state.plan !== 'chosen') this.count = state.plan === 'mixed' ? 20 : 1e6;
+    return least.get!.call(this);
   });
   const into = Reflect.get(EmbeddedScanner.prototype, 'into');
   vi.spyOn(EmbeddedScanner.prototype, 'into').mockImplementation(function (this: Any, sink) {

@@ -3,15 +3,12 @@ import { NO_BYTES, NO_WORDS, wordsOf } from '../../../base/cell/index.ts';
 import { spanAt, spanLength, type PlainRow } from '../../../base/codec/index.ts';
 import type { Result } from '../../../base/model/index.ts';
 
-const SAMPLE = 32;
 /** 64 KiB, which rule most other keys out for up to 200,000 entries. */
 const HASH_BITS = 19;
 
 export class KeySpan {
   count = 0;
   readonly #least = new BestKey(-1);
-  /** The least of one in `SAMPLE`, and so about the `SAMPLE`th of all. */
-  readonly #near = new BestKey(-1);
   readonly #greatest = new BestKey(1);
   readonly #hashes = new Int32Array(2 ** HASH_BITS / 32);
 
@@ -31,10 +28,12 @@ export class KeySpan {
     return (this.#hashes[hash >> 5]! & (1 << hash)) !== 0;
   }
 
-  /** Returns the span. Most likely, fewer than `nearCount` of the keys lie before `near`. */
-  finish(): Record<'least' | 'near' | 'greatest', Uint8Array> & { nearCount: number } {
-    const [least, near, greatest] = [this.#least.key, this.#near.key, this.#greatest.key];
-    return { least, near, greatest, nearCount: 2 * SAMPLE };
+  get least(): Uint8Array {
+    return this.#least.key;
+  }
+
+  get greatest(): Uint8Array {
+    return this.#greatest.key;
   }
 
   #add(words: DataView, at: number, length: number): void {
@@ -42,7 +41,36 @@ export class KeySpan {
     this.#hashes[hash >> 5]! |= 1 << hash;
     this.#least.offer(words, at, length);
     this.#greatest.offer(words, at, length);
-    if (++this.count % SAMPLE === 0) this.#near.offer(words, at, length);
+    this.count++;
+  }
+}
+
+/** A `RowSink` for a sample of the records, which finds the share that the entries may name. */
+export class KeyProbe {
+  readonly #keys: KeySpan;
+  #rows = 0;
+  #hits = 0;
+
+  constructor(keys: KeySpan) {
+    this.#keys = keys;
+  }
+
+  addPlain({ words, entryAt, spans }: PlainRow): void {
+    this.#add(words, entryAt + spanAt(spans[0]!), spanLength(spans[0]!));
+  }
+
+  addResult({ row }: Result): void {
+    this.#add(wordsOf(row), 0, row.length);
+  }
+
+  /** Returns whether they name at least one in so many rows. */
+  hasOneIn(rows: number): boolean {
+    return this.#hits * rows >= this.#rows;
+  }
+
+  #add(words: DataView, at: number, length: number): void {
+    this.#rows++;
+    if (this.#keys.mayHave(words, at, length)) this.#hits++;
   }
 }
 

@@ -15,7 +15,7 @@ import { FoldPages } from '../../../../src/server/extension/fold_pages.ts';
 import { scratchFolder } from '../../../support/processes.ts';
 import { WAYS, reach } from '../../../support/ways.ts';
 
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- the options and results vary
+// oxlint-disable-next-line typescript/no-explicit-any
 type Any = any;
 
 const { text, int, long, double, date } = codecs;
@@ -263,6 +263,16 @@ test('an index scans the records that lie together, and looks scattered ones up'
   expect(await events.index('byCents').count({ prefix: [1] })).toBe(400);
   expect(scans).not.toHaveBeenCalled();
   expect(await events.index('byCents').count({ prefix: [2] })).toBe(7600);
+  expect(scans).toHaveBeenCalledOnce();
+});
+
+test('an index also scans records whose keys alternate among its values', async () => {
+  await using db = await open();
+  const events = await filled(db, 0, { indexes: { byCents: { on: ['cents'] } } });
+  const put = (i: number) => ({ put: ['acme', i], values: { meter: 'api', cents: i % 100 } });
+  await events.batch(Array.from({ length: 6400 }, (_, i) => put(i)));
+  const scans = vi.spyOn(Fold.prototype, 'admitOnly');
+  expect(await events.index('byCents').count({ lt: [50] })).toBe(3200);
   expect(scans).toHaveBeenCalledOnce();
 });
 
