@@ -75,8 +75,8 @@ export const CONDITION_MUTANTS = [
   {
     name: 'conditions: a row without a selected column is returned',
     file: 'src/storage/region/scan/plain_rows.ts',
-    from: 'shape.hasAny(qualifiers)',
-    to: 'true',
+    from: '&& shape.hasAny(qualifiers)',
+    to: '',
   },
   {
     name: 'conditions: an untyped scan returns unselected columns',
