@@ -30,6 +30,8 @@ const REQUEST = { region: null, isSnapshot: false, attemptsMax: 1, mistakes: Mis
 /** A member on its way through the holder. */
 export interface Entry {
   readonly member: ReturnType<typeof readMember>;
+  /** The size of the buffer of which its rows are views. */
+  readonly size: number;
   /** The table of each use. */
   tables: readonly TableState[];
   /** The rows and ranges that it has read, and others have written. */
@@ -114,7 +116,16 @@ export class GroupCommit {
       return catalog.writable(checkUserTable(table.name));
     };
     const tables = this.#isOffered ? member.uses.map(tableOf) : [];
-    return { member, tables, conflicts: null, isApplied: false, verdict: 'waiting', ended: null };
+    const size = bytes.length;
+    return {
+      member,
+      size,
+      tables,
+      conflicts: null,
+      isApplied: false,
+      verdict: 'waiting',
+      ended: null,
+    };
   }
 
   /** Tests members against the commits since the last test. Call it before each commit of the group. */

@@ -15,7 +15,9 @@ import type { Entry } from './group_commit.ts';
 
 /** The wait for a turn if all have lost. Otherwise each would use up its runs, and take a turn alone. */
 const TURN_WAIT_MS = 2000;
+/** These bound the memory of the conflicts that are kept. Without one, work runs once more. */
 const LOSSES_KEPT = 256;
+const LOSS_BYTES_MAX = 16 * 1024;
 
 /** The groups of one client. */
 export class GroupCommitter {
@@ -87,7 +89,8 @@ export class GroupCommitter {
     return [entries, hasTurn];
   }
 
-  #noteLoss({ member, conflicts }: Entry): void {
+  #noteLoss({ member, size, conflicts }: Entry): void {
+    if (size > LOSS_BYTES_MAX) return;
     const losses = this.#losses;
     losses.set(mapKeyOf(member.nonce), conflicts!);
     if (losses.size > LOSSES_KEPT) losses.delete(losses.keys().next().value!);

@@ -13,7 +13,7 @@ import type { PackedWriter, RegionBounds } from '../../../base/mutation/index.ts
 import type { Secondary } from '../open/secondary.ts';
 import type { TableState } from '../state/table_state.ts';
 import { GROUP_BYTES, dependsOn, hasWrites, nonceOfCommit, packMember } from './group_member.ts';
-import type { Member } from './group_member.ts';
+import type { Member, Use } from './group_member.ts';
 import { callWork } from './work_tables.ts';
 import { LocalTable } from './local_table.ts';
 import type { LocalSnapshot } from './local_table.ts';
@@ -64,7 +64,7 @@ export class LocalRun {
     const { uses } = this;
     if (hasFailed) for (const use of uses) use.writes = [];
     const writes = hasWrites(this);
-    this.isVoid ||= writes && uses.some((use) => use.hasReadAhead);
+    this.isVoid ||= writes && uses.some((use) => use.hasReadAhead || isTooLarge(use));
     if (this.isVoid || !(writes || hasFailed || mayBeStale || this.hasReadEarlier)) return null;
     const member = { durability, label, uses, nonce: nonceOfCommit({ uses, nonce }) };
     const packed = packMember(member);
@@ -76,3 +76,7 @@ export class LocalRun {
     return this.uses[this.uses.push(new LocalTable(this, table, bounds)) - 1]!;
   }
 }
+
+/** Saves the copy of writes that no group could take. */
+const isTooLarge = ({ writes }: Use): boolean =>
+  writes.reduce((bytes, { from, to }) => bytes + to - from, 0) > GROUP_BYTES;
