@@ -2,59 +2,64 @@
 import type { Logger } from '../../core/engine/index.ts';
 import { StoreException, isError } from '../../io/index.ts';
 import { PART, encodeInPieces } from '../../protocol/wire/extension/index.ts';
-import type { WritesResponse } from '../../protocol/wire/extension/index.ts';
-import type { RpcAnswer, RpcCall } from '../rpc/service.ts';
+import type { GroupWrite, WritesResponse } from '../../protocol/wire/extension/index.ts';
+import type { LoggedRequest, RpcCall } from '../rpc/service.ts';
 import type { WriteParts } from './writes.ts';
 
 export class CallParts implements WriteParts {
   readonly #call: RpcCall;
-  readonly #names: Partial<RpcAnswer>;
   readonly #logger: Logger;
-  /** The unanswered writes, but for the one that the call itself stands for; null in a batch. */
-  #further: number | null = null;
+  /** Null in a batch, and once the call has ended. */
+  #writes: readonly GroupWrite[] | null = null;
+  /** The unanswered writes, but for the one that the call itself stands for. */
+  #further = 0;
 
-  constructor(call: RpcCall, names: Partial<RpcAnswer>, logger: Logger) {
+  constructor(call: RpcCall, logger: Logger) {
     this.#call = call;
-    this.#names = names;
     this.#logger = logger;
   }
 
-  expect(count: number): void {
-    this.#further = 0;
-    if (count > 1) this.#add(count - 1);
+  expect(writes: readonly GroupWrite[]): void {
+    this.#writes = writes;
+    if (writes.length > 1) this.#add(writes.length - 1);
   }
 
   send(part: WritesResponse): void {
-    if (this.#further === null) return;
-    const outcomes = this.#tally(part);
+    const requests = this.#requestsOf(part);
+    if (requests === undefined) return;
     const message = encodeInPieces([PART, part]);
-    this.#call.responder!.answerPart(this.#call, { message, ...this.#names, outcomes });
-    this.#add(-outcomes.count);
+    this.#call.responder!.answerPart(this.#call, { message, requests });
+    this.#add(-requests.length);
   }
 
-  /** Ends the call, which has failed if `last` is null. Returns what its response stands for. */
-  end(last: WritesResponse | null): Partial<RpcAnswer> {
-    const further = this.#further;
-    if (further === null) return {};
-    if (further > 0) this.#add(-further);
-    this.#further = null;
-    return last === null ? {} : { outcomes: this.#tally(last) };
+  /** Ends the call, which has failed if `last` is null. Returns the writes that `last` ends. */
+  end(last: WritesResponse | null): LoggedRequest[] | undefined {
+    const requests = last === null ? undefined : this.#requestsOf(last);
+    if (this.#further > 0) this.#add(-this.#further);
+    this.#writes = null;
+    return requests;
   }
 
   #add(count: number): void {
-    this.#further! += count;
+    this.#further += count;
     this.#call.responder!.addCalls(count);
   }
 
-  #tally(part: WritesResponse): NonNullable<RpcAnswer['outcomes']> {
-    let failures = 0;
-    for (let i = 2; i < part.length; i += 2) {
-      const outcome = part[i];
-      if (typeof outcome === 'bigint' || !isError(outcome)) continue;
-      failures++;
-      if (!(outcome instanceof StoreException))
+  #requestsOf(part: WritesResponse): LoggedRequest[] | undefined {
+    if (this.#writes === null) return undefined;
+    const requests: LoggedRequest[] = [];
+    for (let i = 1; i < part.length; i += 2) {
+      const { table, method } = this.#writes[part[i] as number]!;
+      const outcome = part[i + 1];
+      const hasFailed = typeof outcome !== 'bigint' && isError(outcome);
+      if (hasFailed && !(outcome instanceof StoreException))
         this.#logger.error({ err: outcome }, 'a call of connect() failed');
+      requests.push({
+        operation: method,
+        table: typeof table === 'string' ? table : undefined,
+        hasFailed,
+      });
     }
-    return { count: (part.length - 1) / 2, failures };
+    return requests;
   }
 }

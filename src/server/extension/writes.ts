@@ -1,15 +1,12 @@
 /** Runs a client's packed writes (`wire/extension/writes.ts`), and responds to each when it has ended. */
-import type { BatchRequest, WriteRequest } from '../../base/front/index.ts';
 import { IllegalArgumentException, shown } from '../../base/model/index.ts';
-import type { CheckAndMutateResult } from '../../base/model/index.ts';
-import { malformedPacked } from '../../base/mutation/index.ts';
 import { afterMicrotasks, isError, toError } from '../../io/index.ts';
-import {
-  GROUP_WRITES_MAX,
-  OperationReader,
-  toSentOutcome,
+import { OperationReader, toSentOutcome } from '../../protocol/wire/extension/index.ts';
+import type {
+  GroupWrite,
+  SentOutcome,
+  WritesResponse,
 } from '../../protocol/wire/extension/index.ts';
-import type { SentOutcome, WritesResponse } from '../../protocol/wire/extension/index.ts';
 import { runBatch, runBatchInParts } from './batch.ts';
 import type { BatchContext } from './batch.ts';
 import { WRITES } from './methods.ts';
@@ -17,7 +14,7 @@ import { WRITES } from './methods.ts';
 /** The way to a client whose call has several writes. */
 export interface WriteParts {
   /** Is called once, before the writes begin. */
-  expect(count: number): void;
+  expect(writes: readonly GroupWrite[]): void;
   /** Takes the outcomes of some writes, but never of the last. If it throws, the call fails. */
   send(part: WritesResponse): void;
 }
@@ -34,23 +31,23 @@ export function callWrites(
   isDirect: boolean = false,
 ): Promise<WritesResponse> {
   const { method } = call;
-  const { caller } = context;
-  const table = call.table as string;
-  // This refuses a name that no table of a user can have.
-  caller.table(table);
   if (!WRITES.has(method))
     throw new IllegalArgumentException(`the method ${shown(method)} is unknown`);
-  const reader = new OperationReader(method, call.args);
-  if (method === 'batch') return (isDirect ? runBatch : runBatchInParts)(context, table, reader);
-  const writes = reader.read(GROUP_WRITES_MAX);
-  if (reader.hasMore) throw malformedPacked(`a call has more than ${GROUP_WRITES_MAX}`);
-  parts.expect(writes.length);
-  return runGroup((write) => caller.write(table, method as string, write), writes, reader, parts);
+  const reader = new OperationReader(call.args);
+  if (method === 'batch') {
+    const table = call.table as string;
+    // This refuses a name that no table of a user can have.
+    context.caller.table(table);
+    return (isDirect ? runBatch : runBatchInParts)(context, table, reader);
+  }
+  const writes = reader.readGroup(call.table);
+  parts.expect(writes);
+  return runGroup(context, writes, reader, parts);
 }
 
 function runGroup(
-  run: (write: WriteRequest) => Promise<CheckAndMutateResult>,
-  writes: readonly (BatchRequest | Error)[],
+  { caller }: BatchContext,
+  writes: readonly GroupWrite[],
   { hidden }: OperationReader,
   parts: WriteParts,
 ): Promise<WritesResponse> {
@@ -75,13 +72,15 @@ function runGroup(
     };
     if (left === 0) resolve(ended);
     for (let index = 0; index < writes.length; index++) {
-      const write = writes[index] as WriteRequest | Error;
-      if (isError(write)) end(index, write);
-      else {
-        run(write).then(
-          (result) => end(index, toSentOutcome(result, write.conditions.length > 0)),
+      const { table, method, request } = writes[index]!;
+      try {
+        if (isError(request)) throw request;
+        caller.write(table as string, method, request).then(
+          (result) => end(index, toSentOutcome(result, request.conditions.length > 0)),
           (error: unknown) => end(index, toError(error)),
         );
+      } catch (error) {
+        end(index, toError(error));
       }
     }
   });

@@ -6,7 +6,7 @@ import type { ConnectionContext } from './context.ts';
 import { RemoteException, exceptionOf } from './exceptions.ts';
 import type { FrameOutput } from './frame_output.ts';
 import type { Session } from './handshake.ts';
-import type { PartResponder, RpcAnswer, RpcCall, RpcMethod } from './service.ts';
+import type { LoggedRequest, PartResponder, RpcAnswer, RpcCall, RpcMethod } from './service.ts';
 
 /** The connection, as its calls see it. */
 interface CallHost {
@@ -141,19 +141,25 @@ export class CallRunner implements PartResponder {
     const { requests, env } = this.#context;
     if (requests === null || answer?.operation === null) return;
     const durationMs = env.clock.monotonicMs() - startMs;
+    if (answer?.requests === undefined) this.#count(method, call, durationMs, answer);
+    else for (const one of answer.requests) this.#count(method, call, durationMs, one);
+  }
+
+  #count(
+    method: string,
+    call: RpcCall | null,
+    durationMs: number,
+    answer: LoggedRequest | null,
+  ): void {
+    const requests = this.#context.requests!;
     const isKnown = call !== null || this.#session.service.methods.has(method);
     const operation = answer?.operation ?? (isKnown ? method : 'unknown');
     const hasFailed = answer === null || answer.hasFailed === true;
-    const count = answer?.outcomes?.count ?? 1;
-    const failures = answer?.outcomes?.failures ?? Number(hasFailed);
-    let slow = 0;
-    for (let i = 0; i < count; i++)
-      if (requests.count('rpc', durationMs, operation, i < failures)) slow++;
-    if (slow === 0) return;
+    if (!requests.count('rpc', durationMs, operation, hasFailed)) return;
     const { remoteAddress: client, remotePort: clientPort, user } = this.#session.peer;
     const region = call === null ? null : regionOfCall(method, call.param);
     const place = region ?? { table: answer?.table ?? null };
-    const request = {
+    requests.addSlow({
       protocol: 'rpc',
       operation: answer?.inner === undefined ? operation : `${operation} ${answer.inner}`,
       ...place,
@@ -161,8 +167,7 @@ export class CallRunner implements PartResponder {
       clientPort,
       user,
       durationMs,
-    } as const;
-    for (; slow > 0; slow--) requests.addSlow(request);
+    });
   }
 
   /** Returns the monotonic time until which the client waits, or Infinity if it names none. */

@@ -1,6 +1,7 @@
 /** The fuzz target for the packed writes of `connect()`: their reader, and the engine behind it. */
 import assert from 'node:assert/strict';
 import { toRequest, WriteRequest } from '../../../src/base/front/index.ts';
+import type { BatchRequest } from '../../../src/base/front/index.ts';
 import type { Operation } from '../../../src/base/model/index.ts';
 import { PackedWriter, erasingTtl, toByteMutation } from '../../../src/base/mutation/index.ts';
 import { Caller } from '../../../src/core/engine/index.ts';
@@ -37,33 +38,44 @@ const ROWS = new WriteRequest('mutateRows', [
   toByteMutation({ put: 'a', values }),
   toByteMutation({ increment: 'b', amounts: { 'f:n': 1 } }),
 ]);
-/** The first byte of an input selects the method. */
-const METHODS = ['batch', 'mutateRows', 'put'];
 const VALUES = [condition, { row: 'a', ...condition }, undefined];
+/** The first byte of an input selects a batch, with 0, or a group with one of these lists of values. */
+const GROUP_VALUES = [VALUES, ['fx', 'absent', 'hbase:cellar_txn', 7, ...VALUES]];
+
+function seedOf(selector: number, requests: readonly BatchRequest[]): Uint8Array {
+  const out = new PackedWriter();
+  out.byte(selector);
+  for (const [i, one] of requests.entries()) packOperation(out, one, null, i > 0 && i < 5);
+  return out.take();
+}
 
 export const packedWrites: FuzzTarget = {
-  seeds: async () =>
-    [...OPERATIONS.map(toRequest), ROWS].map((request) => {
-      const out = new PackedWriter();
-      out.byte(Number(request === ROWS));
-      packOperation(out, request, null);
-      return out.take();
-    }),
+  async seeds() {
+    const requests = OPERATIONS.map(toRequest);
+    const writes = [ROWS, ...requests.filter(({ kind }) => kind !== 'get')];
+    return [
+      ...requests.map((one) => seedOf(0, [one])),
+      ...writes.map((one) => seedOf(1, [one])),
+      seedOf(2, writes),
+    ];
+  },
   async run(input) {
-    const method = METHODS[(input[0] ?? 0) % METHODS.length]!;
-    const reader = new OperationReader(method, [input.subarray(1), VALUES]);
-    const operations = await unlessRefused(() => reader.read(16));
-    if (operations === null) return;
+    const groupValues = GROUP_VALUES[((input[0] ?? 0) % 3) - 1];
+    const reader = new OperationReader([input.subarray(1), groupValues ?? VALUES]);
+    const read = await unlessRefused(() =>
+      groupValues ? { group: reader.readGroup('fx') } : { batch: reader.read(16) },
+    );
+    if (read === null) return;
     await using store = await new TestMachine({ now: NOW_MS }).open();
     await createTable(store);
     const caller = new Caller(store, 0);
-    if (method === 'batch') {
-      for (const one of await caller.batch(operations, 'fx', {}))
+    if (read.batch) {
+      for (const one of await caller.batch(read.batch, 'fx', {}))
         if (!one.ok) assert.ok(one.error instanceof StoreException, one.error);
     } else {
-      for (const one of operations) {
-        if (isError(one)) assert.ok(one instanceof StoreException, one);
-        else await unlessRefused(() => caller.write('fx', method, one as WriteRequest));
+      for (const { table, method, request } of read.group) {
+        if (isError(request)) assert.ok(request instanceof StoreException, request);
+        else await unlessRefused(() => caller.write(table as string, method, request));
       }
     }
     // A flush and a scan check the order and the form of all that was stored.

@@ -16,6 +16,7 @@ const NONE: readonly never[] = [];
 const MUTATION_OVERHEAD = 32;
 
 export class SentWrite {
+  readonly table: string;
   readonly request: BatchRequest;
   /** Its conditions, or the options of a get. */
   readonly values: readonly unknown[] = NONE;
@@ -25,6 +26,7 @@ export class SentWrite {
 
   /** The caller must `close` it. Throws as `toFilterSpec` does. */
   constructor(invoker: Invoker, table: string, request: BatchRequest) {
+    this.table = table;
     this.request = request;
     if (request.kind === 'get') {
       this.values = [readOptions(request)];
@@ -52,11 +54,11 @@ export class SentWrite {
   }
 
   /** Returns the error of a write that `revise` has refused. A read finds it again if it was an unknown family. */
-  explainRefusal(invoker: Invoker, table: string): Promise<Error> {
+  explainRefusal(invoker: Invoker): Promise<Error> {
     const { row, mutations } = this.request as WriteRequest;
     const families = [...new Set(mutations.flatMap(cellKeysOf).map(({ family }) => family))];
     return invoker
-      .read(['table', table], 'exists', row, families.length > 0 ? { families } : undefined)
+      .read(['table', this.table], 'exists', row, families.length > 0 ? { families } : undefined)
       .then(overtaken, toError);
   }
 }
@@ -75,9 +77,10 @@ export function packedSizeOf(request: BatchRequest): number {
   return size;
 }
 
-/** Sets the arguments of a call to these operations, and returns their `onHidden`. */
+/** Sets the arguments of a call that names `table` to these operations, and returns their `onHidden`. */
 export function packInto(
   args: unknown[],
+  table: string,
   writes: readonly SentWrite[],
   session: Session,
 ): readonly HiddenListener[] {
@@ -85,12 +88,12 @@ export function packInto(
   for (const { request } of writes) size += packedSizeOf(request);
   const out = new PackedWriter(size);
   const values: unknown[] = [];
+  let current = table;
   for (const write of writes) {
-    packOperation(
-      out,
-      write.request,
-      write.serial === 0 ? null : session.nonceBytesOf(write.serial),
-    );
+    const nonce = write.serial === 0 ? null : session.nonceBytesOf(write.serial);
+    const hasOtherTable = write.table !== current;
+    if (hasOtherTable) values.push((current = write.table));
+    packOperation(out, write.request, nonce, hasOtherTable);
     for (const value of write.values) values.push(value);
   }
   args[0] = out.take();

@@ -19,14 +19,14 @@ export async function sendOperations(
   const list = all.map(({ request }) => request);
   const args: unknown[] = [];
   let sent = all;
-  let listeners = packInto(args, sent, invoker.session);
+  let listeners = packInto(args, table, sent, invoker.session);
   const revise = async (isAnyCommitted: IsAnyCommitted): Promise<void> => {
     const kept: SentWrite[] = [];
     for (const one of sent) {
       const isKept = one.revise(isAnyCommitted);
       if (isKept === true || (await isKept)) kept.push(one);
     }
-    listeners = packInto(args, (sent = kept), invoker.session);
+    listeners = packInto(args, table, (sent = kept), invoker.session);
   };
   let response: WritesResponse;
   try {
@@ -46,7 +46,7 @@ export async function sendOperations(
   let next = 0;
   for (const one of all) {
     if (one === sent[next]) outcomes.push(toOutcome(response[++next] as SentOutcome));
-    else outcomes.push(failed(await one.explainRefusal(invoker, table)));
+    else outcomes.push(failed(await one.explainRefusal(invoker)));
   }
   return outcomes;
 }

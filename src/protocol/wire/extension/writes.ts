@@ -1,6 +1,6 @@
 /**
- * The calls that write to a table. Their target is `['writes', table]`, their method is the table's,
- * and their arguments are packed operations and a list of values:
+ * The calls that write. Their target is `['writes', table]`, their method is the table's, and their
+ * arguments are packed operations and a list of values:
  *
  *     operation   kind (1), and then
  *       get             row; takes its options from the values
@@ -9,8 +9,10 @@
  *
  * Conditions may have filters, so each is taken from the values too.
  *
- * The operations of a `batch` are one call of the API. With any other method, each is a call of its
- * own: the server responds in parts, so that no write waits for the others.
+ * The operations of a `batch` are one call of the API. Any other call is a group, which is named after
+ * its first write. Each write is a call of the API of its own, with any method. If it is of another
+ * table than the write before it, its kind has the flag `OTHER_TABLE`, and it first takes the table's
+ * name from the values. The server responds in parts, so that no write waits for the others.
  */
 import {
   WriteRequest,
@@ -34,6 +36,7 @@ import { isBytes, toError } from '../../../io/index.ts';
 
 /** On the wire: an operation's kind is its index here. */
 const KINDS = ['get', 'single', 'mutateRow', 'mutateRows', 'checkAndMutate'] as const;
+const OTHER_TABLE = 0x80;
 /** By `MutateType`. */
 const METHODS = ['append', 'increment', 'put', 'delete'] as const;
 
@@ -58,6 +61,13 @@ export type SentOutcome =
  */
 export type WritesResponse = [hidden: HiddenReport[], ...outcomes: (SentOutcome | number)[]];
 
+/** A write of a group. `request` is an error if it fails the checks of its method. */
+export interface GroupWrite {
+  readonly table: unknown;
+  readonly method: string;
+  readonly request: WriteRequest | Error;
+}
+
 /** Returns the outcome of an operation that has succeeded. */
 export function toSentOutcome(
   { tso, result, processed }: Omit<CheckAndMutateResult, 'processed'> & { processed?: boolean },
@@ -80,8 +90,9 @@ export function packOperation(
   out: PackedWriter,
   request: BatchRequest,
   nonce: Uint8Array | null,
+  hasOtherTable: boolean = false,
 ): void {
-  out.byte(KINDS.indexOf(request.kind));
+  out.byte(KINDS.indexOf(request.kind) | (hasOtherTable ? OTHER_TABLE : 0));
   if (request.kind === 'get') return out.bytes(request.row);
   const { kind, mutations } = request;
   if (kind !== 'single') out.count(mutations.length);
@@ -94,15 +105,13 @@ export function packOperation(
 export class OperationReader {
   /** Gets the calls of the operations' `onHidden`. */
   readonly hidden: HiddenReport[] = [];
-  readonly #method: unknown;
   readonly #input: PackedReader;
   readonly #values: readonly unknown[];
   #valuesRead = 0;
 
-  constructor(method: unknown, [packed, values]: readonly unknown[]) {
+  constructor([packed, values]: readonly unknown[]) {
     if (!isBytes(packed)) throw malformedPacked('it is no bytes');
     requireArray(values, 'The values of packed writes');
-    this.#method = method;
     this.#input = new PackedReader(packed, (listener, put) => this.hidden.push([listener, put]));
     this.#values = values;
   }
@@ -111,27 +120,43 @@ export class OperationReader {
     return this.#input.hasMore;
   }
 
-  /** Returns up to `countMax` operations. One that fails the checks of its method is that error. */
+  /** Returns up to `countMax` operations of a batch. One that fails the checks of its method is that error. */
   read(countMax: number): (BatchRequest | Error)[] {
     const operations: (BatchRequest | Error)[] = [];
-    while (this.hasMore && operations.length < countMax) operations.push(this.#next());
+    while (this.hasMore && operations.length < countMax) {
+      const kind = kindOf(this.#input.byte());
+      if (kind === 'mutateRows') throw misfit(kind);
+      operations.push(kind === 'get' ? this.#get() : this.#write(kind));
+    }
     return operations;
   }
 
-  #next(): BatchRequest | Error {
+  /** Returns all writes of a group, whose call names `callTable`. */
+  readGroup(callTable: unknown): GroupWrite[] {
+    const writes: GroupWrite[] = [];
+    let table = callTable;
+    while (this.hasMore) {
+      if (writes.length === GROUP_WRITES_MAX)
+        throw malformedPacked(`a call has more than ${GROUP_WRITES_MAX}`);
+      const head = this.#input.byte();
+      if (head & OTHER_TABLE) table = this.#value();
+      const kind = kindOf(head & ~OTHER_TABLE);
+      if (kind === 'get') throw misfit(kind);
+      const request = this.#write(kind);
+      const method = kind === 'single' ? methodOfWrite(request as WriteRequest) : kind;
+      writes.push({ table, method, request });
+    }
+    return writes;
+  }
+
+  #get(): BatchRequest | Error {
+    const get = { get: this.#input.bytes(), options: this.#value() };
+    return errorOr(() => toRequest(get as never));
+  }
+
+  #write(kind: WriteRequest['kind']): WriteRequest | Error {
     const input = this.#input;
-    const kind = KINDS[input.byte()];
-    if (kind === undefined) throw malformedPacked('its kind is unknown');
-    if (kind === 'single') {
-      const mutation = input.mutation();
-      this.#checkMethod(methodOfMutation(mutation));
-      return new WriteRequest(kind, [mutation]);
-    }
-    this.#checkMethod(kind);
-    if (kind === 'get') {
-      const get = { get: input.bytes(), options: this.#value() };
-      return errorOr(() => toRequest(get as never));
-    }
+    if (kind === 'single') return new WriteRequest(kind, [input.mutation()]);
     const mutations = this.#mutations(kind === 'mutateRows');
     if (kind === 'mutateRow') return new WriteRequest(kind, mutations);
     if (kind === 'checkAndMutate') {
@@ -143,13 +168,6 @@ export class OperationReader {
     for (let left = input.count(); left > 0; left--) conditions.push(this.#value());
     const options = conditions.length === 0 ? undefined : ({ conditions } as MutateRowsOptions);
     return errorOr(() => new WriteRequest(kind, forRowsWrite(mutations), toRowConditions(options)));
-  }
-
-  /** Permissions and metrics go by the call's method, so it must be that of its operations. */
-  #checkMethod(own: string): void {
-    const fits = this.#method === 'batch' ? own !== 'mutateRows' : own === this.#method;
-    if (!fits || (own === 'get' && this.#method !== 'batch'))
-      throw malformedPacked(`${own} does not fit the call's method`);
   }
 
   #mutations(hasSeveralRows: boolean): CallerMutation[] {
@@ -171,7 +189,16 @@ export class OperationReader {
   }
 }
 
-function errorOr(make: () => BatchRequest): BatchRequest | Error {
+function kindOf(index: number): (typeof KINDS)[number] {
+  const kind = KINDS[index];
+  if (kind === undefined) throw malformedPacked('its kind is unknown');
+  return kind;
+}
+
+const misfit = (method: string): Error =>
+  malformedPacked(`${method} does not fit the call's method`);
+
+function errorOr<T>(make: () => T): T | Error {
   try {
     return make();
   } catch (error) {
