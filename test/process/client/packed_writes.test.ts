@@ -1,4 +1,5 @@
 /** The writes of a tick share a call, and behave as if each had its own. */
+import { Socket } from 'node:net';
 import { inspect } from 'node:util';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { WriteRequest, toReplace, toRequest, toWrite } from '../../../src/base/front/index.ts';
@@ -110,6 +111,15 @@ test.each([
   ];
   expect(await Promise.all(writes.map(codeOf))).toEqual([code, 'ok', code, 'ok']);
   expect(await table.count()).toBe(2);
+});
+
+test('a write after a read of its tick shares its write to the socket', async () => {
+  const { url, table } = await start();
+  await table.get('r');
+  using written = vi.spyOn(Socket.prototype, 'write');
+  await Promise.all([table.get('r'), table.put('r', VALUES)]);
+  const sockets = written.mock.contexts as Socket[];
+  expect(sockets.filter(({ remotePort }) => url.endsWith(`:${remotePort}`))).toHaveLength(1);
 });
 
 test('a transaction and close come after the writes of their tick', async () => {
