@@ -14,7 +14,7 @@ const DIRECT_SCALE = 16;
 export class FoldPages {
   hasEnded = false;
   readonly #spec: FoldSpec;
-  readonly #run: ReturnType<ReturnType<Caller['table']>['foldInPages']>;
+  readonly #run: ReturnType<Caller['fold']>;
   readonly #pool: Pool;
   readonly #scale: number;
 
@@ -29,7 +29,7 @@ export class FoldPages {
   ) {
     this.#scale = isDirect ? DIRECT_SCALE : 1;
     this.#spec = parseFoldSpec(sent);
-    this.#run = caller.table(table).foldInPages(options, this.#spec);
+    this.#run = caller.fold(table, options, this.#spec);
     this.#pool = memory.pool('scanners');
   }
 

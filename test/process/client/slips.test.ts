@@ -328,8 +328,7 @@ const OTHER_CALLS: Readonly<Record<string, Call>> = {
 const OTHERS: Readonly<Record<string, string>> = {
   db: 'close recordExport commitOf commitRecords followRows touchedRows httpUrl callServer clusterStatus',
   admin: 'clusterStatus',
-  table: `atReadPoint completeIndex fillIndex refreshIndex noteUniqueIndex readLocally fold
-    foldInPages`,
+  table: 'atReadPoint completeIndex fillIndex refreshIndex noteUniqueIndex readLocally fold',
   transactions: `pending known adopt setKnob close loadCells streamLoad end isActive forget heuristic
     read withRuns`,
   xa: 'rollbackStatus',
