@@ -7,6 +7,7 @@ import { Program } from './program.ts';
 import { compareAll, compareQuery } from './reads.ts';
 import * as programSteps from './program_steps.ts';
 import * as toolSteps from './tool_steps.ts';
+import { together } from './together.ts';
 import { twoPhase } from './two_phase_steps.ts';
 
 const STEPS = 12;
@@ -32,6 +33,10 @@ async function runProgram(p: Program) {
     await compareQuery(p);
     await compareAll(p, { indexes: [] });
     if (p.r.oneIn(3)) await p.remember();
+  }
+  if (p.setting.way === 'localReads') {
+    p.log.push('together');
+    await together(p);
   }
   await compareAll(p);
   await compareAll(p, { ...p.handles[1], indexes: [] });

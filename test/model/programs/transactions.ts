@@ -72,7 +72,8 @@ export async function runTransaction(context: Context, step: TransactStep) {
     expectOneOf(
       'writes that invalidated their own transaction',
       effects.invalidations,
-      orRerun([1], Number(mayRerun)),
+      // The holder learns of no conflict from a local run that is void.
+      orRerun([1], Number(mayRerun) + Number(context.site.mayRunLocally)),
     );
     expectOneOf('failure of an invalidated transaction', 'error' in outcome, [true]);
     expectOneOf('attempts of an invalidated transaction', attempts.length, orRerun([1, 2]));
