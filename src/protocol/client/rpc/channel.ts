@@ -65,13 +65,15 @@ interface Call {
   readonly id: number;
   /** Null once it was handed to the socket. */
   request: RpcRequest | null;
-  readonly decode: Decode<unknown>;
-  readonly resolve: (value: never) => void;
-  readonly reject: (error: unknown) => void;
+  decode: Decode<unknown>;
+  resolve: (value: never) => void;
+  reject: (error: unknown) => void;
   readonly deadlineMs: number;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }
+
+const ignore = (): void => undefined;
 
 /** The calls that share a signal share one listener on it. */
 interface Watch {
@@ -285,6 +287,8 @@ export class Channel {
 
   #remove(call: Call): void {
     this.#calls.delete(call.id);
+    // A busy Map's discarded tables keep their entries until a full collection, with all they refer to.
+    call.decode = call.resolve = call.reject = ignore;
     if (call.signal !== undefined) this.#unwatch(call.signal);
     if (this.#calls.size > 0) return;
     // An attempt to connect would keep the process alive.
