@@ -14,6 +14,7 @@ import { verifyExport } from '../../src/tools/transfer/index.ts';
 import { openEmbedded } from '../../src/embedded/index.ts';
 import type { StoreConnection } from '../../src/embedded/index.ts';
 import { realEnv } from '../../src/io/index.ts';
+import { openShared } from '../../src/shared/index.ts';
 import { startServer } from '../../src/server/index.ts';
 
 const CLI = path.resolve(import.meta.dirname, '../../dist/cli/main.cjs');
@@ -114,7 +115,7 @@ test.skipIf(process.platform === 'win32')(
 );
 
 // On Windows, `kill` ends a child at once instead of sending it a signal.
-describe.skipIf(process.platform === 'win32').each(['folder', 'server'])('on a %s', (where) => {
+describe.skipIf(process.platform === 'win32').each(['folder', 'server', 'holder'])('on a %s', (where) => {
   test('export, backup, restore, import', { timeout: 180_000 }, async () => {
     const place = path.join(top, where);
     const dir = `${place}-data`;
@@ -122,7 +123,8 @@ describe.skipIf(process.platform === 'win32').each(['folder', 'server'])('on a %
     const server =
       where === 'server' ? await startServer({ connection: store, env, http: { port: 0 } }) : null;
     if (server === null) await store.close();
-    const opened = server === null ? null : store;
+    await using shared = where === 'holder' ? await openShared(dir) : null;
+    const opened = server === null ? shared : store;
     const data = ['--data', dir];
     try {
       const out = `${place}-out`;
