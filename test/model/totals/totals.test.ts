@@ -26,9 +26,9 @@ afterEach(() => void vi.restoreAllMocks());
 /** Lets the test choose an index's plan, makes the pages short, and loses some of a server's steps. */
 function steer(random: SeededRandom) {
   const state = { plan: 'chosen' as (typeof PLANS)[number], resumed: 0 };
-  const hasOneIn = Reflect.get(KeyProbe.prototype, 'hasOneIn');
-  vi.spyOn(KeyProbe.prototype, 'hasOneIn').mockImplementation(function (this: KeyProbe, rows) {
-    return state.plan === 'chosen' ? hasOneIn.call(this, rows) : state.plan !== 'lookups';
+  const outweighs = Reflect.get(KeyProbe.prototype, 'outweighs');
+  vi.spyOn(KeyProbe.prototype, 'outweighs').mockImplementation(function (this: KeyProbe, cost) {
+    return state.plan === 'chosen' ? outweighs.call(this, cost) : state.plan !== 'lookups';
   });
   // The scan of the records ends after eight rows for each entry.
   const least = Object.getOwnPropertyDescriptor(KeySpan.prototype, 'least')!;

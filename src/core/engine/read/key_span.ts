@@ -8,18 +8,20 @@ const HASH_BITS = 19;
 
 export class KeySpan {
   count = 0;
+  /** As in `RowSink`. The key of a hidden entry only adds a record to those that are tested. */
+  readonly values: KeySpan = this;
   readonly #least = new BestKey(-1);
   readonly #greatest = new BestKey(1);
   readonly #hashes = new Int32Array(2 ** HASH_BITS / 32);
 
   addPlain({ words, entryAt, spans, cells }: PlainRow): void {
     for (let i = 1; i <= cells; i++)
-      this.#add(words, entryAt + spanAt(spans[i]!), spanLength(spans[i]!));
+      this.addValue(words, entryAt + spanAt(spans[i]!), spanLength(spans[i]!));
   }
 
   addResult(entry: Result): void {
     const keys = entry.size === 1 ? [entry.firstValue] : entry.cells.map(({ value }) => value);
-    for (const key of keys) this.#add(wordsOf(key), 0, key.length);
+    for (const key of keys) this.addValue(wordsOf(key), 0, key.length);
   }
 
   /** Returns false if no entry has named this key. */
@@ -36,19 +38,19 @@ export class KeySpan {
     return this.#greatest.key;
   }
 
-  #add(words: DataView, at: number, length: number): void {
+  addValue(words: DataView, at: number, length: number): void {
     const hash = hashOf(words, at, length);
     this.#hashes[hash >> 5]! |= 1 << hash;
+    this.count++;
+    if (this.#least.encloses(this.#greatest, words, at, length)) return;
     this.#least.offer(words, at, length);
     this.#greatest.offer(words, at, length);
-    this.count++;
   }
 }
 
-/** A `RowSink` for a sample of the records, which finds the share that the entries may name. */
+/** A `RowSink` for a sample of the records, which counts those that the entries may name. */
 export class KeyProbe {
   readonly #keys: KeySpan;
-  #rows = 0;
   #hits = 0;
 
   constructor(keys: KeySpan) {
@@ -63,13 +65,12 @@ export class KeyProbe {
     this.#add(wordsOf(row), 0, row.length);
   }
 
-  /** Returns whether they name at least one in so many rows. */
-  hasOneIn(rows: number): boolean {
-    return this.#hits * rows >= this.#rows;
+  /** Returns whether the sample has spared at least so many lookups. */
+  outweighs(lookups: number): boolean {
+    return this.#hits >= lookups;
   }
 
   #add(words: DataView, at: number, length: number): void {
-    this.#rows++;
     if (this.#keys.mayHave(words, at, length)) this.#hits++;
   }
 }
@@ -82,10 +83,11 @@ function hashOf(words: DataView, at: number, length: number): number {
   let hash = 0;
   if (length < 8) for (let i = 0; i < length; i++) hash = mix(hash, words.getUint8(at + i));
   else {
-    hash = mix(hash, words.getInt32(at + (length >> 2), true));
-    hash = mix(hash, words.getInt32(at + (length >> 1), true));
-    hash = mix(hash, words.getInt32(at + length - 8, true));
-    hash = mix(hash, words.getInt32(at + length - 4, true));
+    // These products do not wait for each other.
+    hash = Math.imul(words.getInt32(at + (length >> 2)), 0x85ebca6b);
+    hash ^= Math.imul(words.getInt32(at + (length >> 1)), 0xc2b2ae35);
+    hash ^= Math.imul(words.getInt32(at + length - 8), 0x27d4eb2f);
+    hash = mix(hash, words.getInt32(at + length - 4));
   }
   return hash >>> (32 - HASH_BITS);
 }
@@ -103,6 +105,18 @@ class BestKey {
 
   get key(): Uint8Array {
     return this.#bytes.subarray(0, this.#length);
+  }
+
+  /** Returns true only if the key lies between this one and `greatest`. Mostly one word tells. */
+  encloses(greatest: BestKey, words: DataView, at: number, length: number): boolean {
+    const common = Math.min(length, this.#length, greatest.#length);
+    for (let i = 0; i + 4 <= common; i += 4) {
+      const word = words.getUint32(at + i);
+      const low = this.#words.getUint32(i);
+      const high = greatest.#words.getUint32(i);
+      if (word !== low || word !== high) return low < word && word < high;
+    }
+    return false;
   }
 
   offer(words: DataView, at: number, length: number): void {

@@ -8,6 +8,8 @@ import type { Result, RowShape } from '../../../base/model/index.ts';
 export interface RowSink {
   /** If set, a scan may leave out the rows whose keys it rules out, and so need not parse them. */
   readonly keys?: { mayHave(words: DataView, at: number, length: number): boolean } | null;
+  /** If set, a scan may pass it just the value of a row of one put, even of one that the read hides. */
+  readonly values?: { addValue(words: DataView, at: number, length: number): void };
   /** Adds a whole row that is still in its block. */
   addPlain(row: PlainRow, shape: RowShape): void;
   /** Adds any other row, or a part of one. */

@@ -10,6 +10,7 @@ import { planTotals } from '../../../../src/base/records/totals.ts';
 import { RecordSchema } from '../../../../src/base/records/record_schema.ts';
 import { EmbeddedScanner } from '../../../../src/core/engine/api/scanner.ts';
 import { Caller } from '../../../../src/core/engine/index.ts';
+import { KeySpan } from '../../../../src/core/engine/read/key_span.ts';
 import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
 import { FoldPages } from '../../../../src/server/extension/fold_pages.ts';
 import { scratchFolder } from '../../../support/processes.ts';
@@ -264,6 +265,63 @@ test('an index scans the records that lie together, and looks scattered ones up'
   expect(scans).not.toHaveBeenCalled();
   expect(await events.index('byCents').count({ prefix: [2] })).toBe(7600);
   expect(scans).toHaveBeenCalledOnce();
+});
+
+test.each([
+  ['from its first record on', 0, {}],
+  ['after a dense part', 300, {}],
+  ['after a dense part, with a where', 300, { where: { cents: { gte: 0 } } }],
+])('an index does not scan the large records among its own, %s', async (_, dense, more) => {
+  await using db = await open();
+  const events = await filled(db, 0);
+  const note = 'x'.repeat(40_000);
+  const valuesOf = (i: number) =>
+    i < dense || i % 3 === 0 ? { meter: 'small', cents: 1 } : { meter: 'large', note };
+  const put = (i: number) => ({ put: ['acme', i], values: valuesOf(i) });
+  for (let at = 0; at < dense + 900; at += 100)
+    await events.batch(Array.from({ length: 100 }, (_, i) => put(at + i)));
+  await db.admin.flush('events');
+  const rowsOf = new Map<unknown, number>();
+  const fetch = Reflect.get(EmbeddedScanner.prototype, 'fetch');
+  vi.spyOn(EmbeddedScanner.prototype, 'fetch').mockImplementation(function (this: Any, rows) {
+    return fetch.call(this, rows).finally(() => rowsOf.set(this, this.rowsScanned));
+  });
+  const sinks = vi.spyOn(EmbeddedScanner.prototype, 'into');
+  expect(await events.index('byMeter').count({ prefix: ['small'], ...more })).toBe(dense + 300);
+  // The first sink gets the entries, and the last one the sample or the records.
+  expect(sinks).toHaveBeenCalledTimes(dense === 0 ? 2 : 3);
+  expect(rowsOf.get(sinks.mock.contexts.at(-1))).toBeLessThan(dense + 200);
+});
+
+test('a fold takes each record whole where rows span blocks or sources', async () => {
+  await using db = await open();
+  const indexes = { byCents: { on: ['cents'], unique: true } };
+  const events = await filled(db, 3000, { indexes });
+  // A block is cut at 16 KiB, so the cells up to the note end one block, and look like a whole row.
+  for (let i = 1500; i < 3000; i += 100)
+    await events.update(['acme', i], { note: 'x'.repeat(15_500), ratio: 1 });
+  await db.admin.flush('events');
+  await events.update(['acme', 700], { ratio: 1 });
+  const expected = { count: 3000, sum: { cents: sumBelow(3000), ratio: 16 } };
+  for (const source of [events, events.index('byCents')])
+    expect(await source.aggregate({ sum: ['cents', 'ratio'] })).toMatchObject(expected);
+});
+
+test('a sink of values gets each one, also of rows with several cells', async () => {
+  await using db = await open();
+  const events = await filled(db, 0, { indexes: {} });
+  const valuesOf = (i: number) => ({ meter: `m${i}`, ...(i % 50 === 7 && { note: `n${i}` }) });
+  const all = Array.from({ length: 1000 }, (_, i) => valuesOf(i));
+  await events.batch(all.map((values, i) => ({ put: ['acme', i], values })));
+  await db.admin.flush('events');
+  const keys = new KeySpan();
+  const into = Reflect.get(EmbeddedScanner.prototype, 'into');
+  vi.spyOn(EmbeddedScanner.prototype, 'into').mockImplementation(function (this: EmbeddedScanner) {
+    return into.call(this, keys);
+  });
+  await events.aggregate({ max: ['note'] });
+  const ends = [keys.least, keys.greatest].map((one) => text.decode(one));
+  expect([keys.count, ...ends]).toEqual([1020, 'm0', 'n957']);
 });
 
 test('an index also scans records whose keys alternate among its values', async () => {
