@@ -115,81 +115,86 @@ test.skipIf(process.platform === 'win32')(
 );
 
 // On Windows, `kill` ends a child at once instead of sending it a signal.
-describe.skipIf(process.platform === 'win32').each(['folder', 'server', 'holder'])('on a %s', (where) => {
-  test('export, backup, restore, import', { timeout: 180_000 }, async () => {
-    const place = path.join(top, where);
-    const dir = `${place}-data`;
-    const store = await fill(dir);
-    const server =
-      where === 'server' ? await startServer({ connection: store, env, http: { port: 0 } }) : null;
-    if (server === null) await store.close();
-    await using shared = where === 'holder' ? await openShared(dir) : null;
-    const opened = server === null ? shared : store;
-    const data = ['--data', dir];
-    try {
-      const out = `${place}-out`;
-      await interrupted(['export', 't', out, ...data], () =>
-        filesBelow(out).some((name) => name.includes('part-')),
-      );
-      expect(namesIn(out)).not.toContain('_cellar.json');
-      await expect(verifyExport(env, out)).rejects.toThrow('holds no export');
-      await ok(['export', 't', out, ...data]);
-      expect((await verifyExport(env, out)).cells).toBe(ROWS);
+describe.skipIf(process.platform === 'win32').each(['folder', 'server', 'holder'])(
+  'on a %s',
+  (where) => {
+    test('export, backup, restore, import', { timeout: 180_000 }, async () => {
+      const place = path.join(top, where);
+      const dir = `${place}-data`;
+      const store = await fill(dir);
+      const server =
+        where === 'server'
+          ? await startServer({ connection: store, env, http: { port: 0 } })
+          : null;
+      if (server === null) await store.close();
+      await using shared = where === 'holder' ? await openShared(dir) : null;
+      const opened = server === null ? shared : store;
+      const data = ['--data', dir];
+      try {
+        const out = `${place}-out`;
+        await interrupted(['export', 't', out, ...data], () =>
+          filesBelow(out).some((name) => name.includes('part-')),
+        );
+        expect(namesIn(out)).not.toContain('_cellar.json');
+        await expect(verifyExport(env, out)).rejects.toThrow('holds no export');
+        await ok(['export', 't', out, ...data]);
+        expect((await verifyExport(env, out)).cells).toBe(ROWS);
 
-      const backups = `${place}-backups`;
-      const partial = (): string[] =>
-        namesIn(backups).filter((name) => name.startsWith('.partial'));
-      await interrupted(['backup', 'create', backups, ...data], () => partial().length > 0);
-      // A server removes the folder that it made after its client has gone.
-      await expect.poll(() => existsSync(backups), { timeout: 30_000 }).toBe(false);
-      await ok(['backup', 'create', backups, ...data]);
-      expect(partial()).toEqual([]);
-      expect((await verifyBackups(env, backups, null)).faults).toEqual([]);
+        const backups = `${place}-backups`;
+        const partial = (): string[] =>
+          namesIn(backups).filter((name) => name.startsWith('.partial'));
+        await interrupted(['backup', 'create', backups, ...data], () => partial().length > 0);
+        // A server removes the folder that it made after its client has gone.
+        await expect.poll(() => existsSync(backups), { timeout: 30_000 }).toBe(false);
+        await ok(['backup', 'create', backups, ...data]);
+        expect(partial()).toEqual([]);
+        expect((await verifyBackups(env, backups, null)).faults).toEqual([]);
 
-      const restored = `${place}-restored`;
-      await interrupted(['restore', backups, restored], () =>
-        existsSync(`${restored}.restoring/data`),
-      );
-      expect([restored, `${restored}.restoring`].map((path) => existsSync(path))).toEqual([
-        false,
-        false,
-      ]);
-      await ok(['restore', backups, restored]);
-      expect(await countIn(restored, 't')).toBe(ROWS);
-      const then = ['restore', backups, '--rename', 't=then', ...data];
-      const before = filesBelow(`${dir}/data`).length;
-      await interrupted(then, () => filesBelow(`${dir}/data`).length > before);
-      expect(await countIn(dir, 'then', opened)).toBeNull();
-      await ok(then);
-      expect(await countIn(dir, 'then', opened)).toBe(ROWS);
+        const restored = `${place}-restored`;
+        await interrupted(['restore', backups, restored], () =>
+          existsSync(`${restored}.restoring/data`),
+        );
+        expect([restored, `${restored}.restoring`].map((path) => existsSync(path))).toEqual([
+          false,
+          false,
+        ]);
+        await ok(['restore', backups, restored]);
+        expect(await countIn(restored, 't')).toBe(ROWS);
+        const then = ['restore', backups, '--rename', 't=then', ...data];
+        const before = filesBelow(`${dir}/data`).length;
+        await interrupted(then, () => filesBelow(`${dir}/data`).length > before);
+        expect(await countIn(dir, 'then', opened)).toBeNull();
+        await ok(then);
+        expect(await countIn(dir, 'then', opened)).toBe(ROWS);
 
-      const words = [
-        'import',
-        out,
-        '--create',
-        '--batch',
-        '5',
-        '--skip-verify',
-        '--rename',
-        't=u',
-        ...data,
-      ];
-      const log = (): string =>
-        filesBelow(`${dir}/wal`)
-          .map((file) => readFileSync(file, 'latin1'))
-          .join('');
-      const valuesIn = (text: string): number => text.split('value of row 9 ').length;
-      const valuesBefore = valuesIn(log());
-      await interrupted(words, () => valuesIn(log()) > valuesBefore);
-      const text = await ok(words);
-      const [, puts, resumed] =
-        /^u: (\d+) put\(s\), 0 marker\(s\), (\d+) written by an earlier run\n$/.exec(text) ?? [];
-      expect(Number(puts) + Number(resumed)).toBe(ROWS);
-      expect(Number(resumed)).toBeGreaterThanOrEqual(10);
-      expect(await countIn(dir, 'u', opened)).toBe(ROWS);
-    } finally {
-      await server?.close();
-      if (server !== null) await store.close();
-    }
-  });
-});
+        const words = [
+          'import',
+          out,
+          '--create',
+          '--batch',
+          '5',
+          '--skip-verify',
+          '--rename',
+          't=u',
+          ...data,
+        ];
+        const log = (): string =>
+          filesBelow(`${dir}/wal`)
+            .map((file) => readFileSync(file, 'latin1'))
+            .join('');
+        const valuesIn = (text: string): number => text.split('value of row 9 ').length;
+        const valuesBefore = valuesIn(log());
+        await interrupted(words, () => valuesIn(log()) > valuesBefore);
+        const text = await ok(words);
+        const [, puts, resumed] =
+          /^u: (\d+) put\(s\), 0 marker\(s\), (\d+) written by an earlier run\n$/.exec(text) ?? [];
+        expect(Number(puts) + Number(resumed)).toBe(ROWS);
+        expect(Number(resumed)).toBeGreaterThanOrEqual(10);
+        expect(await countIn(dir, 'u', opened)).toBe(ROWS);
+      } finally {
+        await server?.close();
+        if (server !== null) await store.close();
+      }
+    });
+  },
+);
