@@ -41,3 +41,6 @@ export const HTTP_LIMITS: HttpLimits = {
   keepAliveTimeoutMs: 72_000,
   closeTimeoutMs: 5_000,
 };
+
+/** The most TSOs that one request or command allocates. */
+export const ALLOCATED_TSOS_MAX = 10_000;

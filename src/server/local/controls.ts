@@ -1,14 +1,16 @@
 /** What the commands `tso`, `config` and `txn` do to a store, in their own process or in its holder's. */
 import type { Logger } from '../../core/engine/index.ts';
+import { IllegalArgumentException } from '../../base/model/index.ts';
 import type { Transactions } from '../../base/model/index.ts';
 import { optionValues } from '../../embedded/index.ts';
 import type { KnobValue, OptionValue, StoreConnection } from '../../embedded/index.ts';
 import type { OracleSnapshot } from '../../storage/tso/index.ts';
 import { logDecision, logSetting } from '../access/audit.ts';
+import { ALLOCATED_TSOS_MAX } from '../http/limits.ts';
 
 export interface Controls extends Pick<Transactions, 'status' | 'list' | 'commit' | 'rollback'> {
   oracle(): Promise<OracleSnapshot>;
-  /** Returns `count` TSOs for use outside the store. */
+  /** Returns `count` TSOs for use outside the store. Throws IllegalArgumentException for too many. */
   allocate(count: number): Promise<{ first: bigint; last: bigint }>;
   settings(): Promise<(KnobValue | OptionValue)[]>;
   setKnob(name: string, value: string, options: { keep: boolean }): Promise<void>;
@@ -35,6 +37,8 @@ export function controlsOf(connection: StoreConnection, log?: Logger): Controls 
   return {
     oracle: async () => service.oracle.snapshot(),
     async allocate(count) {
+      if (count > ALLOCATED_TSOS_MAX)
+        throw new IllegalArgumentException(`count is from 1 to ${ALLOCATED_TSOS_MAX}`);
       const range = await service.oracle.allocate(count);
       // A read that follows must see the commits below the range. After a WAL failure there are none.
       await service.readPoint.whenReadable(undefined).catch(() => undefined);

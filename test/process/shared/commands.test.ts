@@ -251,6 +251,10 @@ test("a shared folder's holder takes settings and decisions, and logs them", asy
   expect(await cellar('txn rollback unknown')).toEqual({ not_found: true });
   await cellar('config set label_keep_max_second 77');
   const { first, last } = await cellar('tso --allocate 5');
+  expect(await runCommand(cwd, 'tso --allocate 10001 --data db')).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('count is from 1 to 10000'),
+  });
 
   expect((await db.table('t').scan().toArray()).map(({ row }) => String(Buffer.from(row)))).toEqual(
     ['kept'],
