@@ -5,10 +5,15 @@
 import { onAbort } from '../../io/index.ts';
 import { IllegalArgumentException, shown } from '../model/index.ts';
 import type { Result, ScanSpec, Scanner } from '../model/index.ts';
-import type { BufferedIterator } from '../model/records/typed_scan.ts';
 
 const BATCH_ROWS = 1000;
 const NO_RESULTS: readonly Result[] = [];
+
+/** The iterator of a scanner that fetches pages. */
+export interface BufferedIterator extends AsyncIterator<Result> {
+  /** Instead of `next`: returns the next result if it needs no wait, and else null. */
+  takeBuffered?(): Result | null;
+}
 
 /** The pages of one scan. */
 export interface PageSource {

@@ -9,7 +9,8 @@
 import { ROW_LENGTH_MAX, compareBytes } from '../cell/index.ts';
 import { copyArgument, hiddenMembersOf } from '../model/argument_copy.ts';
 import { IllegalArgumentException, shown, toArgumentBytes } from '../model/index.ts';
-import type { Page, PageOptions, Result, ScanOptions } from '../model/index.ts';
+import type { Result, ScanOptions } from '../model/index.ts';
+import type { Page, PageOptions } from '../model/records/index.ts';
 import { toScan } from '../front/reads.ts';
 
 /** Applications keep cursors in URLs, so these values must never change. */

@@ -9,7 +9,7 @@
 import { NO_BYTES, compareBytes } from '../cell/index.ts';
 import { StoreException, realEnv, untilAborted } from '../../io/index.ts';
 import type { PortableConnection, PortableTable, Result, ScanOptions } from '../model/index.ts';
-import type { WatchEvent } from '../model/index.ts';
+import type { WatchEvent } from '../model/records/index.ts';
 import { KnownKeys } from './known_keys.ts';
 import type { FieldTest } from './record_where.ts';
 import { rowsOfInterest, type WatchSource, type WatchedRows } from './watch_feed.ts';

@@ -11,7 +11,8 @@
  *     /hbase/backup-masters, /hbase/table/<table>, /hbase/namespace/<namespace>
  */
 import { IllegalArgumentException, shown } from '../../base/model/index.ts';
-import { EXTENSION_FIELD, EXTENSION_VERSION } from '../../protocol/wire/extension/index.ts';
+import { EXTENSION_VERSION } from '../../protocol/wire/extension/index.ts';
+import { EXTENSION_FIELD } from '../../protocol/wire/index.ts';
 import {
   MessageWriter,
   encodeNamespace,

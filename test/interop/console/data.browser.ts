@@ -5,7 +5,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { openEmbedded } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { declareTable, typedTable } from '../../../src/base/records/index.ts';
-import { codecs, mapOf, orderedKey, readColumnTypes } from '../../../src/base/model/index.ts';
+import { codecs, readColumnTypes } from '../../../src/base/model/index.ts';
+import { mapOf, orderedKey } from '../../../src/base/model/records/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { button, checkPage, field, firstRow, keys, openPage } from './browser.ts';
 

@@ -15,8 +15,8 @@ import {
   readSavedTypes,
   withCurrentTypes,
   codecs,
-  orderedKey,
 } from '../../../src/base/model/index.ts';
+import { orderedKey } from '../../../src/base/model/records/index.ts';
 import { InPlaceReader } from '../../../src/base/model/records/in_place.ts';
 import { joinUsual, splitUsual } from '../../../src/base/model/records/usual_keys.ts';
 import { parseMembers } from '../../../src/cli/load/json_members.ts';

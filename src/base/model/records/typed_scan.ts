@@ -1,13 +1,8 @@
 /** The result of a typed table's `scan`. */
 import { toError } from '../../../io/index.ts';
+import type { BufferedIterator } from '../../front/scanner.ts';
 import type { Result } from '../result.ts';
 import type { TypedScan } from './typed_requests.ts';
-
-/** The iterator of a scanner that fetches pages. */
-export interface BufferedIterator extends AsyncIterator<Result> {
-  /** Instead of `next`: returns the next result if it needs no wait, and else null. */
-  takeBuffered?(): Result | null;
-}
 
 /** Behaves as an async generator, which would cost several times as much for each row. */
 export class DecodingScan<Row> implements TypedScan<Row>, AsyncIterator<Row>, AsyncDisposable {

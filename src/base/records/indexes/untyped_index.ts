@@ -1,7 +1,8 @@
 /** Reads through an index for the tools, which have a table's saved types but not its declaration. */
 import { toError } from '../../../io/index.ts';
 import { IllegalArgumentException, encodeShown, splitParts } from '../../model/index.ts';
-import type { IndexEntries, Page, PortableConnection, Result } from '../../model/index.ts';
+import type { IndexEntries, PortableConnection, Result } from '../../model/index.ts';
+import type { Page } from '../../model/records/index.ts';
 import type { ScanOptions, Scanner, Table } from '../../model/index.ts';
 import { countSpecOf } from '../../model/records/fold_spec.ts';
 import { countOf } from '../../model/records/groups.ts';

@@ -1,7 +1,7 @@
 /** Finds the server of hbase:meta and the active master, through ZooKeeper or ClientMetaService. */
 import { isError } from '../../../io/index.ts';
 import { NO_BYTES } from '../../../base/cell/index.ts';
-import { EXTENSION_FIELD } from '../../wire/extension/index.ts';
+import { EXTENSION_FIELD } from '../../wire/index.ts';
 import { Fields, decodeServerName } from '../../wire/index.ts';
 import type { ProtoReader } from '../../wire/index.ts';
 import {

@@ -1,2 +1,3 @@
 export { EMPTY_MESSAGE, Fields, MessageWriter } from './fields.ts';
 export * from './messages.ts';
+export { EXTENSION_FIELD } from './server_schema.ts';

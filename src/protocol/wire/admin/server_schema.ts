@@ -1,5 +1,7 @@
 /** The part of `schema.ts` that region servers serve: AdminService and the registry. */
-import { EXTENSION_FIELD } from '../extension/index.ts';
+
+/** The field in which a Cellar server announces its own service. On the wire: it never changes. */
+export const EXTENSION_FIELD = 7001;
 
 export const SERVER_MESSAGES = {
   Texts: { values: [1, 'string[]'] },

@@ -1,7 +1,8 @@
 /** The text of a key of several parts. */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { KeyText, orderedKey } from '../../../../src/base/model/index.ts';
+import { KeyText } from '../../../../src/base/model/index.ts';
+import { orderedKey } from '../../../../src/base/model/records/index.ts';
 import { PARTS, valuesOf } from '../../../support/key_parts.ts';
 
 test.each(PARTS)('a key with a part of type %s can be typed back', async (part) => {
