@@ -8,7 +8,7 @@ import {
   toUtf8,
   unescapedBytes,
 } from '../../src/base/cell/string_binary.ts';
-import type { KeyText } from '../../src/base/model/column_types/key_text.ts';
+import type { KeyText } from '../../src/base/model/saved_types/key_text.ts';
 
 /** Spaces that are not alone between other characters, and characters without a glyph of their own. */
 const UNSEEN = /^ | $| {2,}|(?! )[\p{Z}\p{C}\p{Default_Ignorable_Code_Point}\u2800]/gu;

@@ -1,8 +1,8 @@
 /** A dialog that builds a filter from conditions on columns, and shows the filter's text. */
 import type { JSX } from 'preact';
 import { useId } from 'preact/hooks';
-import { VALUE_TYPES } from '../../src/base/model/column_types/values.ts';
-import type { ValueType } from '../../src/base/model/column_types/values.ts';
+import { VALUE_TYPES } from '../../src/base/model/saved_types/values.ts';
+import type { ValueType } from '../../src/base/model/saved_types/values.ts';
 import type { RowJson } from '../../src/server/http/api/shapes.ts';
 import { Choice, Dialog, Field, Select } from '../common/widgets.tsx';
 import { filterText, noteOn, operatorsOf } from './conditions.ts';

@@ -1,9 +1,9 @@
 /** Turns conditions on columns into HBase's filter language. */
 import { toStringBinary, unescapedBytes } from '../../src/base/cell/string_binary.ts';
-import { ORDERS, isOrder, rangesOf } from '../../src/base/model/column_types/comparisons.ts';
-import type { Relation } from '../../src/base/model/column_types/comparisons.ts';
-import { DECIMAL, isNumberType, sizeOfType } from '../../src/base/model/column_types/values.ts';
-import type { ValueType } from '../../src/base/model/column_types/values.ts';
+import { ORDERS, isOrder, rangesOf } from '../../src/base/model/saved_types/comparisons.ts';
+import type { Relation } from '../../src/base/model/saved_types/comparisons.ts';
+import { DECIMAL, isNumberType, sizeOfType } from '../../src/base/model/saved_types/values.ts';
+import type { ValueType } from '../../src/base/model/saved_types/values.ts';
 import { encodeInput } from './values.ts';
 
 const COMPARATORS = {

@@ -2,8 +2,8 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { unescapedBytes } from '../../src/base/cell/string_binary.ts';
-import { hasCodecs } from '../../src/base/model/column_types/attribute.ts';
-import { TypedText } from '../../src/base/model/column_types/typed_text.ts';
+import { hasCodecs } from '../../src/base/model/saved_types/attribute.ts';
+import { TypedText } from '../../src/base/model/saved_types/typed_text.ts';
 import type { RowJson, RowsJson } from '../../src/server/http/api/shapes.ts';
 import { call, tablePath } from '../common/api.ts';
 import type { Query } from '../common/api.ts';

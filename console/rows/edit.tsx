@@ -6,14 +6,14 @@ import {
   canonicalName,
   fixedTypeOf,
   typeOfColumn,
-} from '../../src/base/model/column_types/attribute.ts';
+} from '../../src/base/model/saved_types/attribute.ts';
 import {
   DECIMAL,
   VALUE_TYPES,
   fitsType,
   sizeOfType,
-} from '../../src/base/model/column_types/values.ts';
-import type { ValueType } from '../../src/base/model/column_types/values.ts';
+} from '../../src/base/model/saved_types/values.ts';
+import type { ValueType } from '../../src/base/model/saved_types/values.ts';
 import type { CellJson } from '../../src/server/http/api/shapes.ts';
 import { sendChange, tablePath } from '../common/api.ts';
 import { plural, size, tsoMs } from '../common/format.ts';

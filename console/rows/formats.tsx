@@ -1,8 +1,8 @@
 /** The format of each column. The URL holds it until an administrator saves it in the table. */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { canonicalName, typeOfColumn } from '../../src/base/model/column_types/attribute.ts';
-import type { ColumnTypes } from '../../src/base/model/column_types/attribute.ts';
+import { canonicalName, typeOfColumn } from '../../src/base/model/saved_types/attribute.ts';
+import type { ColumnTypes } from '../../src/base/model/saved_types/attribute.ts';
 import { sendChange, tablePath } from '../common/api.ts';
 import { visibleKey } from '../common/keys.ts';
 import type { Parameters } from '../common/route.ts';

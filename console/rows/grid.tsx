@@ -2,8 +2,8 @@
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { unescapedBytes } from '../../src/base/cell/string_binary.ts';
-import { familyOfName } from '../../src/base/model/column_types/attribute.ts';
-import { decodeValue } from '../../src/base/model/column_types/values.ts';
+import { familyOfName } from '../../src/base/model/saved_types/attribute.ts';
+import { decodeValue } from '../../src/base/model/saved_types/values.ts';
 import type { CellJson, RowJson } from '../../src/server/http/api/shapes.ts';
 import { count } from '../common/format.ts';
 import { distinctKeys, visibleKey } from '../common/keys.ts';

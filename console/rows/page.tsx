@@ -1,8 +1,8 @@
 /** The rows of a table, a page at a time. Pages go by key, so a table's size does not matter. */
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { readSavedTypes } from '../../src/base/model/column_types/attribute.ts';
-import { readIndexes } from '../../src/base/model/indexes/definition.ts';
+import { readSavedTypes } from '../../src/base/model/saved_types/attribute.ts';
+import { readIndexes } from '../../src/base/model/saved_types/indexes/definition.ts';
 import type { RowsJson, TableJson } from '../../src/server/http/api/shapes.ts';
 import { tablePath, useApi } from '../common/api.ts';
 import type { Loaded, Query } from '../common/api.ts';

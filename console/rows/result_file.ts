@@ -10,11 +10,11 @@ import {
   misfitText,
   sizeOfType,
   valueText,
-} from '../../src/base/model/column_types/values.ts';
-import type { TypedValue } from '../../src/base/model/column_types/values.ts';
-import { canonicalName } from '../../src/base/model/column_types/attribute.ts';
-import { TYPED_KEY, typedJsonLine } from '../../src/base/model/column_types/typed_text.ts';
-import type { ShownRow, TypedText } from '../../src/base/model/column_types/typed_text.ts';
+} from '../../src/base/model/saved_types/values.ts';
+import type { TypedValue } from '../../src/base/model/saved_types/values.ts';
+import { canonicalName } from '../../src/base/model/saved_types/attribute.ts';
+import { TYPED_KEY, typedJsonLine } from '../../src/base/model/saved_types/typed_text.ts';
+import type { ShownRow, TypedText } from '../../src/base/model/saved_types/typed_text.ts';
 import type { RowJson } from '../../src/server/http/api/shapes.ts';
 import { csvLine } from '../../src/base/text/csv_line.ts';
 import { columnOf } from './values.ts';

@@ -1,8 +1,8 @@
 /** The fields of a scan: its range, columns, filter and direction. */
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { familyOfName } from '../../src/base/model/column_types/attribute.ts';
-import { partNamesOf } from '../../src/base/model/indexes/definition.ts';
+import { familyOfName } from '../../src/base/model/saved_types/attribute.ts';
+import { partNamesOf } from '../../src/base/model/saved_types/indexes/definition.ts';
 import type { RowJson } from '../../src/server/http/api/shapes.ts';
 import { visibleKey } from '../common/keys.ts';
 import { Field, submitted, valuesOf } from '../common/widgets.tsx';

@@ -11,8 +11,8 @@ import {
   misfitText,
   sizeOfType,
   valueText,
-} from '../../src/base/model/column_types/values.ts';
-import type { ValueType } from '../../src/base/model/column_types/values.ts';
+} from '../../src/base/model/saved_types/values.ts';
+import type { ValueType } from '../../src/base/model/saved_types/values.ts';
 import type { CellJson } from '../../src/server/http/api/shapes.ts';
 import { size } from '../common/format.ts';
 import { visibleValue } from '../common/keys.ts';

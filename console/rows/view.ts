@@ -1,8 +1,8 @@
 /** The state that the parts of the rows page share. */
 import { toStringBinary } from '../../src/base/cell/string_binary.ts';
-import type { KeyRole, KeyText } from '../../src/base/model/column_types/key_text.ts';
-import type { ColumnTypes, SavedTypes } from '../../src/base/model/column_types/attribute.ts';
-import type { SavedIndex } from '../../src/base/model/indexes/definition.ts';
+import type { KeyRole, KeyText } from '../../src/base/model/saved_types/key_text.ts';
+import type { ColumnTypes, SavedTypes } from '../../src/base/model/saved_types/attribute.ts';
+import type { SavedIndex } from '../../src/base/model/saved_types/indexes/definition.ts';
 import type { CellJson, RowJson } from '../../src/server/http/api/shapes.ts';
 import { call, tablePath } from '../common/api.ts';
 import type { Query } from '../common/api.ts';

@@ -6,9 +6,9 @@ import {
   familyOfName,
   readColumnTypes,
   typeOfColumn,
-} from '../../src/base/model/column_types/attribute.ts';
-import { fitsType } from '../../src/base/model/column_types/values.ts';
-import type { ValueType } from '../../src/base/model/column_types/values.ts';
+} from '../../src/base/model/saved_types/attribute.ts';
+import { fitsType } from '../../src/base/model/saved_types/values.ts';
+import type { ValueType } from '../../src/base/model/saved_types/values.ts';
 import type { RowJson, TableJson } from '../../src/server/http/api/shapes.ts';
 
 /** The SQL types that the connector's FieldDecoder reads from the bytes of each type. */

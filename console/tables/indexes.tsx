@@ -1,6 +1,6 @@
 /** The indexes that a program has declared on a table. */
 import type { JSX } from 'preact';
-import { partNamesOf, readIndexes } from '../../src/base/model/indexes/definition.ts';
+import { partNamesOf, readIndexes } from '../../src/base/model/saved_types/indexes/definition.ts';
 import type { TableJson } from '../../src/server/http/api/shapes.ts';
 import { linkTo } from '../common/route.ts';
 import { Card, List } from '../common/widgets.tsx';

@@ -1,11 +1,8 @@
 /** The list of tables, and one table's schema, column types, regions and store files. */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { recordFamiliesOf } from '../../src/base/model/indexes/definition.ts';
-import {
-  TYPES_ATTRIBUTE,
-  hasUnreadableTypes,
-} from '../../src/base/model/column_types/attribute.ts';
+import { recordFamiliesOf } from '../../src/base/model/saved_types/indexes/definition.ts';
+import { TYPES_ATTRIBUTE, hasUnreadableTypes } from '../../src/base/model/saved_types/attribute.ts';
 import type {
   FileJson,
   RegionJson,

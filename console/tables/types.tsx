@@ -7,9 +7,9 @@ import {
   fixedTypeOf,
   hasUnreadableTypes,
   readSavedTypes,
-} from '../../src/base/model/column_types/attribute.ts';
-import { VALUE_TYPES } from '../../src/base/model/column_types/values.ts';
-import type { ValueType } from '../../src/base/model/column_types/values.ts';
+} from '../../src/base/model/saved_types/attribute.ts';
+import { VALUE_TYPES } from '../../src/base/model/saved_types/values.ts';
+import type { ValueType } from '../../src/base/model/saved_types/values.ts';
 import type { RowsJson, TableJson } from '../../src/server/http/api/shapes.ts';
 import { sendChange, tablePath, useApi } from '../common/api.ts';
 import { visibleKey } from '../common/keys.ts';

@@ -8,7 +8,7 @@
  * the part of Ruby that HBase scripts use, and knows no store.
  */
 import { Command, CommanderError } from 'commander';
-import { ApiException } from '../protocol/client/txn/index.ts';
+import { ApiException } from '../client/http/index.ts';
 import { IllegalArgumentException } from '../base/model/index.ts';
 import { addBackupCommands } from './commands/backup.ts';
 import { addBenchCommand } from './commands/bench.ts';

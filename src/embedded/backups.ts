@@ -1,7 +1,7 @@
 /** Exports, imports, backups, restores and forks of an open store, on its connection. */
 import { createBackup, limitCalls, restoreIntoServer, summaryOf } from '../tools/backup/index.ts';
 import { warnOwner } from '../core/engine/index.ts';
-import { exportTables, forkStore, importTables } from '../tools/transfer/index.ts';
+import { exportTables, forkStore, importTables } from '../tools/export/index.ts';
 import { managerOf, syncBackups } from '../tools/tasks/index.ts';
 import type {
   BackupOptions,
@@ -16,9 +16,9 @@ import type {
   ForkReport,
   ImportOptions,
   ImportedTable,
-} from '../tools/transfer/index.ts';
+} from '../tools/export/index.ts';
 import type { EmbeddedConnection } from '../core/engine/index.ts';
-import { BACKUPS_CHECKS, withChecks } from '../base/front/index.ts';
+import { BACKUPS_CHECKS, withChecks } from '../base/calls/index.ts';
 import { machineOf } from '../io/index.ts';
 
 /**

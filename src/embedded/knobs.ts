@@ -5,8 +5,8 @@
 import { IllegalArgumentException, shown, resolveSettingUnit } from '../base/model/index.ts';
 import { MASTER_ONLY_KNOBS, TSO_KNOB_DEFAULTS, checkKnobs } from '../storage/tso/index.ts';
 import type { TsoKnobs } from '../storage/tso/index.ts';
-import { TRANSACTION_KNOB_DEFAULTS, checkTransactionKnobs } from '../core/txn/index.ts';
-import type { TransactionKnobs } from '../core/txn/index.ts';
+import { TRANSACTION_KNOB_DEFAULTS, checkTransactionKnobs } from '../core/two_phase/index.ts';
+import type { TransactionKnobs } from '../core/two_phase/index.ts';
 
 /** Describes a setting of the timestamp oracle or of transactions. */
 export interface KnobDescription {

@@ -8,7 +8,7 @@ import type { KnobValue } from './knobs.ts';
 /** The methods of `Backups`, run by the server. Folders are absolute paths on its machine. */
 export type ServerBackups = Pick<Backups, keyof Backups>;
 
-declare module '../protocol/client/cellar/connection.ts' {
+declare module '../client/cellar/connection.ts' {
   interface ServerConnection {
     /** Needs an administrator or, on a server without users, a client on the same machine. */
     readonly backups: ServerBackups;

@@ -7,7 +7,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
 import { expect } from 'vitest';
-import type { Committable } from '../../src/protocol/client/exactly_once_writer.ts';
+import type { Committable } from '../../src/client/exactly_once_writer.ts';
 import type { StoreConnection } from '../../src/embedded/index.ts';
 
 const DIST = path.resolve(import.meta.dirname, '../../dist');

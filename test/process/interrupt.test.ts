@@ -10,11 +10,11 @@ import os from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { verifyBackups } from '../../src/tools/backup/index.ts';
-import { verifyExport } from '../../src/tools/transfer/index.ts';
+import { verifyExport } from '../../src/tools/export/index.ts';
 import { openEmbedded } from '../../src/embedded/index.ts';
 import type { StoreConnection } from '../../src/embedded/index.ts';
 import { realEnv } from '../../src/io/index.ts';
-import { openShared } from '../../src/shared/index.ts';
+import { openShared } from '../../src/multiprocess/index.ts';
 import { startServer } from '../../src/server/index.ts';
 
 const CLI = path.resolve(import.meta.dirname, '../../dist/cli/main.cjs');

@@ -6,7 +6,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { open, openReadOnly, openShared, restoreBackup } from '../../src/index.ts';
 import { keepStoreOwner, readHolderRecord, realEnv, socketPathsOf } from '../../src/io/index.ts';
 import { giveFile, giveFolder } from '../../src/io/real/owners.ts';
-import { dialHolder } from '../../src/protocol/client/index.ts';
+import { dialHolder } from '../../src/client/index.ts';
 import { PATIENT, scratchFolder } from '../support/processes.ts';
 
 const SERVICE = 61_001;

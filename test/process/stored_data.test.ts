@@ -25,7 +25,7 @@ import { decodeLease } from '../../src/tools/backup/chain/lease_note.ts';
 import { readOvertaken } from '../../src/tools/backup/create/claim.ts';
 import { readKey } from '../../src/tools/backup/create/destination.ts';
 import { mergeBackups, pruneBackups } from '../../src/tools/backup/index.ts';
-import { readExportManifest } from '../../src/tools/transfer/formats/export_manifest.ts';
+import { readExportManifest } from '../../src/tools/export/formats/export_manifest.ts';
 import { MemoryBuckets } from '../../src/io/index.ts';
 import {
   isFirstBuild,

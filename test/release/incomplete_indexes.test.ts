@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { codecs, declareTable, openReadOnly, restoreBackup } from '../../src/index.ts';
 import { incompleteIndexesOf, readIndexes } from '../../src/base/model/index.ts';
-import { UntypedIndex, verifyIndex } from '../../src/base/records/index.ts';
+import { UntypedIndex, verifyIndex } from '../../src/records/index.ts';
 import { showIndex } from '../../src/cli/results/typed_description.ts';
 import { openStore } from '../../src/embedded/open.ts';
 import type { TestMachine } from '../../src/testing/index.ts';

@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { connect } from '../../src/protocol/client/index.ts';
+import { connect } from '../../src/client/index.ts';
 import { open, openShared, startServer } from '../../src/index.ts';
 import type { PortableConnection, SharedOptions } from '../../src/index.ts';
 import { EAGER } from './local_reads.ts';

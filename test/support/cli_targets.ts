@@ -1,7 +1,7 @@
 /** The targets that a command can have. Apache HBase takes part when CELLAR_HBASE has its URL. */
 import { randomBytes } from 'node:crypto';
 import { expect } from 'vitest';
-import { connect } from '../../src/protocol/client/index.ts';
+import { connect } from '../../src/client/index.ts';
 import { openEmbedded } from '../../src/embedded/index.ts';
 import { startServer } from '../../src/server/index.ts';
 import type { ServerAddresses, ServerOptions } from '../../src/server/index.ts';

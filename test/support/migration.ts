@@ -1,6 +1,6 @@
 /** A store and a cluster: Apache HBase if CELLAR_HBASE has its URL, else a Cellar server. */
 import { randomBytes } from 'node:crypto';
-import { connect } from '../../src/protocol/client/index.ts';
+import { connect } from '../../src/client/index.ts';
 import { openEmbedded } from '../../src/embedded/index.ts';
 import { memoryEnv } from '../../src/io/index.ts';
 import type { PortableTable, ScanOptions } from '../../src/base/model/index.ts';

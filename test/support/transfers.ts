@@ -1,7 +1,7 @@
 /** A writer of transfers over three tables that keep a sum, and a model that knows the state at every commit. */
 import { transact } from '../../src/core/engine/index.ts';
 import type { EmbeddedConnection } from '../../src/core/engine/index.ts';
-import { toTransact } from '../../src/base/front/index.ts';
+import { toTransact } from '../../src/base/calls/index.ts';
 import type { Connection, WideTransaction } from '../../src/base/model/index.ts';
 
 export const TABLES = ['a', 'ns:b', 'c'];

@@ -8,20 +8,24 @@ import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 
-/** The wings from the bottom up, each with its folders from the bottom up. */
-const WINGS: Readonly<Record<string, readonly string[]>> = {
-  base: ['cell', 'codec', 'model', 'text', 'filter', 'mutation', 'front', 'records'],
-  protocol: ['wire', 'client', 'budget', 'gateway'],
+/** The floors from the bottom up. A wing has folders, also from the bottom up. */
+const FLOORS: Readonly<Record<string, readonly string[]>> = {
+  io: [],
+  base: ['cell', 'codec', 'model', 'text', 'filter', 'mutation', 'calls'],
+  records: [],
+  protocol: ['hbase', 'cellar'],
   storage: ['wal', 'hfile', 'manifest', 'rootdir', 'check', 'tso', 'region'],
-  core: ['engine', 'txn', 'feed'],
-  tools: ['work', 'backup', 'transfer', 'migration', 'tasks'],
+  core: ['engine', 'two_phase', 'feed'],
+  client: [],
+  tools: ['common', 'backup', 'export', 'migration', 'tasks'],
 };
-/** The entries lie directly in src, above all wings. `io` lies there too, below them. */
-const ENTRIES = ['embedded', 'server', 'shared', 'cli', 'testing', 'level'];
+/** The entries lie directly in src, above all floors. */
+const ENTRIES = ['embedded', 'server', 'multiprocess', 'open.ts', 'cli', 'testing', 'level'];
 /** The paths of all layers, from the bottom up. */
 const LAYERS = [
-  'io',
-  ...Object.entries(WINGS).flatMap(([wing, folders]) => folders.map((name) => `${wing}/${name}`)),
+  ...Object.entries(FLOORS).flatMap(([floor, folders]) =>
+    folders.length === 0 ? floor : folders.map((name) => `${floor}/${name}`),
+  ),
   ...ENTRIES,
 ];
 /** These files stand above all layers. */
@@ -47,22 +51,14 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'open',
     'transact',
     'api',
-    'runs',
+    'load',
     'index.ts',
   ],
-  'tools/backup': [
-    'common',
-    'storage',
-    'chain',
-    'create',
-    'manage',
-    'schedule',
-    'restore',
-    'index.ts',
-  ],
-  'tools/transfer': ['formats', 'views', 'tables', 'snapshot', 'index.ts'],
+  'tools/backup': ['storage', 'chain', 'create', 'manage', 'schedule', 'restore', 'index.ts'],
+  'tools/export': ['formats', 'views', 'tables', 'snapshot', 'index.ts'],
   server: [
     'errors.ts',
+    'memory',
     'net',
     'access',
     'metrics',
@@ -74,7 +70,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'registry',
     'zookeeper',
     'http',
-    'extension',
+    'cellar',
     'gateway',
     'tso',
     'start',
@@ -205,9 +201,8 @@ describe('layers', () => {
     // A row's description follows its folders, after at least three spaces.
     const drawn = tree!.split('\n').map((row) => row.replace(/(.*\S) {3,}.*/, '$1').match(/\S+/g));
     expect(drawn.reverse()).toEqual([
-      ['io/'],
-      ...Object.entries(WINGS).map(([wing, folders]) => [`${wing}/`, ...folders]),
-      ENTRIES.map((name) => `${name}/`),
+      ...Object.entries(FLOORS).map(([floor, folders]) => [`${floor}/`, ...folders]),
+      ENTRIES.map((name) => (name.endsWith('.ts') ? name : `${name}/`)),
     ]);
   });
 
@@ -246,7 +241,7 @@ describe('layers', () => {
     ]);
   });
 
-  test('txn, backup and transfer do not touch the stores of a region', () => {
+  test('two_phase, backup and export do not touch the stores of a region', () => {
     const stores = [
       /\bRegionVersion\b/,
       /\bformerStores\b/,
@@ -254,7 +249,9 @@ describe('layers', () => {
       /egions?(?:\[\w+\]!?)?\.stores\b/,
       /egions?(?:\[\w+\]!?)?\.current\b/,
     ];
-    expect(matching(filesIn('core/txn', 'tools/backup', 'tools/transfer'), ...stores)).toEqual([]);
+    expect(matching(filesIn('core/two_phase', 'tools/backup', 'tools/export'), ...stores)).toEqual(
+      [],
+    );
   });
 
   test('feed and migration reach the engine only through their hosts', () => {
@@ -266,8 +263,8 @@ describe('layers', () => {
   test.each([
     // HBase's folders contain its protobuf messages.
     { layers: ['storage', 'core'], except: ['storage/rootdir'], unknown: ['protocol'] },
-    { layers: ['tools/work'], except: [], unknown: ['core/txn', 'core/feed'] },
-    { layers: ['tools/migration'], except: [], unknown: ['tools/backup', 'tools/transfer'] },
+    { layers: ['tools/common'], except: [], unknown: ['core/two_phase', 'core/feed'] },
+    { layers: ['tools/migration'], except: [], unknown: ['tools/backup', 'tools/export'] },
   ])('$layers: no import of $unknown', ({ layers, except, unknown }) => {
     const targets = new Set(filesIn(...unknown));
     const importers = importsIn(...layers)
@@ -308,7 +305,7 @@ describe('layers', () => {
   });
 
   test('typed tables make their own calls through a handle that is never followed', () => {
-    const files = FILES.filter((file) => file.includes('base/records/'));
+    const files = filesIn('records');
     const opening = matching(files, /\bdb\.table\(/).map((file) => file.split('/').at(-1));
     // The first opens the table that the program gets.
     expect(opening).toEqual(['declare_table.ts', 'own_table.ts']);
@@ -356,7 +353,7 @@ describe('layers', () => {
   });
 
   test('only io, client and server touch sockets', () => {
-    const files = filesOutside('io', 'protocol/client', 'server');
+    const files = filesOutside('io', 'client', 'server');
     expect(matching(files, /node:net/, /node:tls/, /node:http/, /fastify/)).toEqual([]);
   });
 });

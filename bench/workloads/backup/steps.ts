@@ -16,7 +16,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type * as BackupModule from '../../../src/tools/backup/index.ts';
-import type * as TransferModule from '../../../src/tools/transfer/index.ts';
+import type * as ExportModule from '../../../src/tools/export/index.ts';
 import type * as EngineModule from '../../../src/core/engine/index.ts';
 import type * as IoModule from '../../../src/io/index.ts';
 import { ROOT } from '../../harness/common/peers.ts';
@@ -101,7 +101,7 @@ export const rowsOf = (megabytes: number): number =>
 export async function runStep(config: StepConfig): Promise<StepResult> {
   const backup = {
     ...(await built<typeof BackupModule>('tools/backup')),
-    ...(await built<typeof TransferModule>('tools/transfer')),
+    ...(await built<typeof ExportModule>('tools/export')),
   };
   const { openEngine: open } = await built<typeof EngineModule>('core/engine');
   const { realEnv } = await built<typeof IoModule>('io');
@@ -124,7 +124,7 @@ export async function runStep(config: StepConfig): Promise<StepResult> {
 }
 
 interface Tools {
-  readonly backup: typeof BackupModule & typeof TransferModule;
+  readonly backup: typeof BackupModule & typeof ExportModule;
   readonly env: IoModule.Env;
   readonly at: (name: string) => string;
   readonly times: Times;
@@ -252,7 +252,7 @@ async function exported(
     rmSync(out, { recursive: true, force: true });
     await timed(times, `export ${format}`, () =>
       backup.exportTables(store, env, ['t'], out, {
-        format: format as TransferModule.ExportFormat,
+        format: format as ExportModule.ExportFormat,
       }),
     );
   }

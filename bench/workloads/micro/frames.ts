@@ -6,7 +6,7 @@ import {
   ProtoWriter,
   ResultWriter,
   writeResponseHeader,
-} from '../../../src/protocol/wire/index.ts';
+} from '../../../src/protocol/hbase/index.ts';
 
 const ROWS = 100;
 const FIELD_RESULT = 1;

@@ -1,9 +1,9 @@
 /** How errors and warnings show a table's keys: as the program wrote them, such as `[bob, 7]`. */
 import { asText, escapeBytes, toStringBinary, toUtf8 } from '../cell/string_binary.ts';
 import { toError } from '../../io/index.ts';
-import { readSavedTypes, type TypesHolder } from './column_types/attribute.ts';
-import { partFormOf, type KeyPart } from './column_types/key_parts.ts';
-import { KeyText } from './column_types/key_text.ts';
+import { readSavedTypes, type TypesHolder } from './saved_types/attribute.ts';
+import { partFormOf, type KeyPart } from './saved_types/key_parts.ts';
+import { KeyText } from './saved_types/key_text.ts';
 import { DoNotRetryIOException, IllegalArgumentException } from './errors.ts';
 
 /** Each call gets its own error of these classes. Others, such as a lost connection's, are shared. */

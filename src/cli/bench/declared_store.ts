@@ -4,7 +4,7 @@
  */
 import { codecs } from '../../base/model/index.ts';
 import type { Codec, PortableConnection } from '../../base/model/index.ts';
-import { declareTable } from '../../base/records/index.ts';
+import { declareTable } from '../../records/index.ts';
 import type { Shape, Store } from './driver.ts';
 import { hash, rowOfKey } from './rows.ts';
 import type { Accounts } from './table_store.ts';

@@ -4,7 +4,7 @@ import { isOnHBase } from '../../base/model/index.ts';
 import { openEmbedded } from '../../embedded/index.ts';
 import { DiskFullException, StoreException, measureSync, parentOf } from '../../io/index.ts';
 import type { Env, FileSystem, SyncMeasure } from '../../io/index.ts';
-import { OutcomeUnknownException } from '../../protocol/client/index.ts';
+import { OutcomeUnknownException } from '../../client/index.ts';
 import { childOf, hasStore, refuseBackupPlace } from '../../storage/manifest/index.ts';
 import { dropIfPresent } from '../../tools/migration/index.ts';
 import { CliContext, UsageError, type CliIo, type TargetConnection } from '../runtime/context.ts';

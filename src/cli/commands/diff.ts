@@ -1,8 +1,8 @@
 /** `cellar diff`: what changed in a table between two moments, or what differs between two stores or backups. */
 import type { Command } from 'commander';
-import { diffStores, openReadOnly } from '../../tools/transfer/index.ts';
-import { Work, scanBytes } from '../../tools/work/index.ts';
-import type { Difference, TableDifference } from '../../tools/transfer/index.ts';
+import { diffStores, openReadOnly } from '../../tools/export/index.ts';
+import { Work, scanBytes } from '../../tools/common/index.ts';
+import type { Difference, TableDifference } from '../../tools/export/index.ts';
 import type { EmbeddedConnection } from '../../core/engine/index.ts';
 import type { AsOf } from '../../base/model/index.ts';
 import { addTargetOptions } from '../targets/target.ts';

@@ -1,7 +1,7 @@
 /** Commands on regions: split, merge, normalize; and how regions are shown. */
 import type { Command } from 'commander';
 import { fromStringBinary, toStringBinary } from '../../base/cell/index.ts';
-import type { ClusterRegion } from '../../protocol/client/index.ts';
+import type { ClusterRegion } from '../../client/index.ts';
 import type { PortableRegion, RegionDescription } from '../../base/model/index.ts';
 import type { CliContext } from '../runtime/context.ts';
 import { normalize } from '../targets/hbase.ts';

@@ -16,7 +16,7 @@ import {
 } from '../../base/model/index.ts';
 import type { ValueType } from '../../base/model/index.ts';
 import type { PortableConnection, FamilySpec, TableDescription } from '../../base/model/index.ts';
-import { removeTtl } from '../../base/records/index.ts';
+import { removeTtl } from '../../records/index.ts';
 import { parseDescription } from './table_description.ts';
 import { EXIT_FAILED, UsageError, type CliContext } from '../runtime/context.ts';
 import { describeRecords } from '../results/typed_description.ts';

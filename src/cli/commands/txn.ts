@@ -3,7 +3,7 @@
  * line, on standard error and in the log of the server.
  */
 import type { Command } from 'commander';
-import { RemoteTransactions } from '../../protocol/client/txn/index.ts';
+import { RemoteTransactions } from '../../client/http/index.ts';
 import type { TransactionPhase, TransactionStatus, Transactions } from '../../base/model/index.ts';
 import type { Role } from '../targets/command_roles.ts';
 import { addTargetOptions, apiOf, controlsAt, isServer, withTarget } from '../targets/target.ts';

@@ -1,8 +1,8 @@
 /** `cellar verify`: checks an export, or a folder of backups. */
 import type { Command } from 'commander';
 import { holdsBackups, verifyBackups } from '../../tools/backup/index.ts';
-import { findOtherStores, holdsExport, verifyExport } from '../../tools/transfer/index.ts';
-import type { ExportReport, OtherStore } from '../../tools/transfer/index.ts';
+import { findOtherStores, holdsExport, verifyExport } from '../../tools/export/index.ts';
+import type { ExportReport, OtherStore } from '../../tools/export/index.ts';
 import type { VerifyOptions, VerifyReport } from '../../tools/backup/index.ts';
 import type { Env } from '../../io/index.ts';
 import { EXIT_FAILED } from '../runtime/context.ts';

@@ -1,8 +1,8 @@
 /** `cellar wal`: look into the log, check it, keep it, replay it. */
 import type { Command } from 'commander';
-import { replayToHFiles, withLogSource } from '../../tools/transfer/index.ts';
+import { replayToHFiles, withLogSource } from '../../tools/export/index.ts';
 import type { LogKeeping } from '../../tools/backup/index.ts';
-import type { ReplayOptions, ReplayReport } from '../../tools/transfer/index.ts';
+import type { ReplayOptions, ReplayReport } from '../../tools/export/index.ts';
 import { FileNotFoundException, FolderLockedException, StoreException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { DataLayout, logBoundsOf, readManifest } from '../../storage/manifest/index.ts';
@@ -20,7 +20,7 @@ import { writerWith } from '../targets/command_roles.ts';
 import { addTargetOptions } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf, parseCount } from '../options/arguments.ts';
-import { SOURCE } from '../../tools/work/index.ts';
+import { SOURCE } from '../../tools/common/index.ts';
 import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { parsePairs } from './export.ts';

@@ -1,6 +1,6 @@
 /** Checks the required fields of a file that has a cell a line, as `scan --json` writes it. */
 import { equalBytes } from '../../base/cell/index.ts';
-import { RecordCheck, findAbsent, lacksFields } from '../../base/records/index.ts';
+import { RecordCheck, findAbsent, lacksFields } from '../../records/index.ts';
 import type { LoadContext, LoadLine, LoadPlan } from './plan.ts';
 
 /**

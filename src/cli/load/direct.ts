@@ -4,7 +4,7 @@
  * disk has no space for, is left to the check and the batches, so errors have one source.
  */
 import type { PortableConnection, TableSchema } from '../../base/model/index.ts';
-import { openToolTable, readExpiryRule } from '../../base/records/index.ts';
+import { openToolTable, readExpiryRule } from '../../records/index.ts';
 import { StagedRows } from '../../core/engine/index.ts';
 import type { LoadFile } from './file.ts';
 import {

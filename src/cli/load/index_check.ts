@@ -1,6 +1,6 @@
 /** Finds the lines of a file that the table's indexes would refuse, without writing. */
 import { LATEST } from '../../base/cell/index.ts';
-import { checkFollowed, steadyReadsOf } from '../../base/records/index.ts';
+import { checkFollowed, steadyReadsOf } from '../../records/index.ts';
 import { IndexEntries, isOnHBase, readIndexes, keyedTableOf } from '../../base/model/index.ts';
 import { TSO_LOGICAL_BITS } from '../../base/model/read_spec.ts';
 import { AHEAD_MS_MAX } from '../../base/model/times.ts';

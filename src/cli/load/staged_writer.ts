@@ -2,9 +2,9 @@
 import { compareBytes, equalBytes, toBytes } from '../../base/cell/index.ts';
 import { IllegalArgumentException, codecs } from '../../base/model/index.ts';
 import type { CellInput } from '../../base/model/index.ts';
-import { RankedRecord, type RankedColumn } from '../../base/model/records/record_encoder.ts';
+import { RankedRecord, type RankedColumn } from '../../base/model/saved_types/record_encoder.ts';
 import { toByteMutation } from '../../base/mutation/index.ts';
-import { isOfRecord, sealRecord, toChange, type ExpiryRule } from '../../base/records/index.ts';
+import { isOfRecord, sealRecord, toChange, type ExpiryRule } from '../../records/index.ts';
 import type { StagedRows } from '../../core/engine/index.ts';
 import { listCells, namesFinder, valuesMaker, type LinePut, type LineValue } from './line_put.ts';
 import type { LineOutcome, LineWriter } from './loader.ts';

@@ -4,7 +4,7 @@
  */
 import { LATEST, equalBytes, mapKeyOf } from '../../base/cell/index.ts';
 import type { IndexEntries, IndexedColumn, SteadyReads } from '../../base/model/index.ts';
-import { checkedRecords } from '../../base/records/index.ts';
+import { checkedRecords } from '../../records/index.ts';
 import { ByteMap, type Budget } from './byte_map.ts';
 import { findValue, type LinePut } from './line_put.ts';
 import { NewestVersions, type Versions } from './newest_versions.ts';

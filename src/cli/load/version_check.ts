@@ -12,7 +12,7 @@ import type {
   PortableTable,
   TableSchema,
 } from '../../base/model/index.ts';
-import { steadyReadsOf } from '../../base/records/index.ts';
+import { steadyReadsOf } from '../../records/index.ts';
 import { bypassError, findDeletedPut, findTtlOverwrite } from '../../core/engine/index.ts';
 import type { Budget } from './byte_map.ts';
 import { findValue, isOf, type LinePut } from './line_put.ts';

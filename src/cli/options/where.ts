@@ -2,13 +2,8 @@
 import { Option } from 'commander';
 import { fromStringBinary } from '../../base/cell/index.ts';
 import { singleColumnValueExcludeFilter } from '../../base/filter/index.ts';
-import {
-  ANY_VALUE,
-  NO_VALUE,
-  hasSeveralProperties,
-  passesIfAbsent,
-} from '../../base/records/index.ts';
-import { prefixRanges, rangeFilter, withFilters } from '../../base/records/index.ts';
+import { ANY_VALUE, NO_VALUE, hasSeveralProperties, passesIfAbsent } from '../../records/index.ts';
+import { prefixRanges, rangeFilter, withFilters } from '../../records/index.ts';
 import {
   canonicalName,
   closest,

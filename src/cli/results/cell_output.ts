@@ -18,7 +18,7 @@ import type {
   TypedValue,
   ValueType,
 } from '../../base/model/index.ts';
-import type { ExpiryRule } from '../../base/records/index.ts';
+import type { ExpiryRule } from '../../records/index.ts';
 import { JsonInteger, cellJson, twoColumns, type Printer } from '../runtime/output.ts';
 
 export const FORMATS = ['cells', 'table', 'csv', 'jsonl', 'value'] as const;

@@ -1,7 +1,7 @@
 /** The lines of `cellar diff`. */
 import { EXPIRY_QUALIFIER, TYPED_DEADLINE, columnName, hasCodecs } from '../../base/model/index.ts';
 import type { Cell, SavedTypes, ShownValue, TypedText } from '../../base/model/index.ts';
-import type { Difference, TableDifference } from '../../tools/transfer/index.ts';
+import type { Difference, TableDifference } from '../../tools/export/index.ts';
 import { cellJson, escapeControls, escapeJsonControls, toJson } from '../runtime/output.ts';
 import type { Printer } from '../runtime/output.ts';
 import { CellStyle, typedTextOf } from './cell_output.ts';

@@ -22,7 +22,7 @@ import type {
   TypedText,
   ValueType,
 } from '../../base/model/index.ts';
-import { findRecord, type ExpiryRule } from '../../base/records/index.ts';
+import { findRecord, type ExpiryRule } from '../../records/index.ts';
 import { toJson } from '../runtime/output.ts';
 import { jsonValue, type CellStyle } from './cell_output.ts';
 import { Heading, type LineFormat } from './line_formats.ts';

@@ -2,8 +2,8 @@
 import { SingleBar } from 'cli-progress';
 import { Mutex } from '../../io/index.ts';
 import type { Clock } from '../../io/index.ts';
-import { InterruptedIOException, noteOf } from '../../tools/work/index.ts';
-import type { WorkFigures, WorkOptions } from '../../tools/work/index.ts';
+import { InterruptedIOException, noteOf } from '../../tools/common/index.ts';
+import type { WorkFigures, WorkOptions } from '../../tools/common/index.ts';
 import { EXIT_INTERRUPTED } from './context.ts';
 import type { CliContext } from './context.ts';
 import type { Output } from './output.ts';

@@ -1,6 +1,6 @@
 /** `cellar gateway URL`: Thrift and REST in front of Apache HBase or a Cellar server. */
 import { Option, type Command } from 'commander';
-import { connect, type ConnectOptions } from '../../protocol/client/index.ts';
+import { connect, type ConnectOptions } from '../../client/index.ts';
 import { GATEWAYS, HTTP_HOST, checkGuards, startGateways } from '../../server/index.ts';
 import { parseCount } from '../options/arguments.ts';
 import { readConfig } from './config_file.ts';

@@ -1,11 +1,11 @@
 /** The settings that `cellar serve` and `cellar gateway` share: gateways and request memory. */
 import type { Command } from 'commander';
-import { REQUEST_MEMORY_BYTES } from '../../protocol/budget/index.ts';
-import type { RequestMemory } from '../../protocol/budget/index.ts';
+import { REQUEST_MEMORY_BYTES } from '../../server/memory/index.ts';
+import type { RequestMemory } from '../../server/memory/index.ts';
 import { parseAmount } from '../../embedded/index.ts';
 import type { OptionDescription } from '../../embedded/index.ts';
-import { GATEWAY_LIMITS, checkGatewayLimits } from '../../protocol/gateway/index.ts';
-import type { GatewayLimits } from '../../protocol/gateway/index.ts';
+import { GATEWAY_LIMITS, checkGatewayLimits } from '../../server/gateway/index.ts';
+import type { GatewayLimits } from '../../server/gateway/index.ts';
 import { IllegalArgumentException, shown } from '../../base/model/index.ts';
 import { GATEWAYS, createRequestMemory } from '../../server/index.ts';
 import type { GatewayName, GatewayOptions, ServerOptions } from '../../server/index.ts';

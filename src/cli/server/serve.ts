@@ -19,7 +19,7 @@ import {
 } from '../../server/index.ts';
 import { OPEN_OPTIONS, StoreConnection } from '../../embedded/index.ts';
 import type { HostPort, ServerOptions } from '../../server/index.ts';
-import { openFromHolder } from '../../shared/index.ts';
+import { openFromHolder } from '../../multiprocess/index.ts';
 import { DEMO_VIEW } from '../demo/data.ts';
 import { demoCommands, loadDemo } from '../demo/demo.ts';
 import { misspeltVariables, readConfig } from './config_file.ts';

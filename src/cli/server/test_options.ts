@@ -8,7 +8,7 @@ import { IllegalArgumentException, shown } from '../../base/model/index.ts';
 import type { Connection } from '../../base/model/index.ts';
 import { MovableStore, REPLY_PREFIX, classesOfJvm } from '../../server/index.ts';
 import type { ClusterFolders, MountedFs, RestartableServer } from '../../server/index.ts';
-import type { UserClasses } from '../../protocol/wire/index.ts';
+import type { UserClasses } from '../../protocol/hbase/index.ts';
 import type { ServeHost } from '../runtime/host.ts';
 
 export interface TestFlags extends ClusterFolders {

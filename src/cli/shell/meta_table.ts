@@ -12,7 +12,7 @@ import type {
   ScanOptions,
 } from '../../base/model/index.ts';
 import { compareMetaRows } from '../../server/meta/row_order.ts';
-import { encodeTableState } from '../../protocol/wire/index.ts';
+import { encodeTableState } from '../../protocol/hbase/index.ts';
 
 export const META_TABLE = 'hbase:meta';
 

@@ -1,8 +1,8 @@
 /** The shell's commands that write data: put, delete, deleteall, incr and append. */
 import { isUtf8 } from 'node:buffer';
-import { InterruptedIOException } from '../../tools/work/index.ts';
-import { deleteScanned } from '../../base/front/index.ts';
-import { maintaining } from '../../base/records/index.ts';
+import { InterruptedIOException } from '../../tools/common/index.ts';
+import { deleteScanned } from '../../base/calls/index.ts';
+import { maintaining } from '../../records/index.ts';
 import { IllegalArgumentException, isOnHBase } from '../../base/model/index.ts';
 import { CliContext } from '../runtime/context.ts';
 import { describe } from '../targets/table_types.ts';

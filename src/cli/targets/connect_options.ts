@@ -1,9 +1,9 @@
 /** The flags that say how to reach a server or cluster, and the options of `connect` they become. */
 import { X509Certificate } from 'node:crypto';
 import { Option, type Command } from 'commander';
-import { connect } from '../../protocol/client/index.ts';
-import type { ConnectOptions, RemoteConnection } from '../../protocol/client/index.ts';
-import type { ApiCredentials } from '../../protocol/client/txn/index.ts';
+import { connect } from '../../client/index.ts';
+import type { ConnectOptions, RemoteConnection } from '../../client/index.ts';
+import type { ApiCredentials } from '../../client/http/index.ts';
 import type { Env } from '../../io/index.ts';
 import { parseTimeout } from '../options/arguments.ts';
 import { UsageError } from '../runtime/context.ts';

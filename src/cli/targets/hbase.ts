@@ -1,6 +1,6 @@
 /** The differences between Cellar and Apache HBase that the commands and the shell share. */
-import { notOnHBase } from '../../protocol/client/index.ts';
-import type { ClusterConnection, ServerConnection } from '../../protocol/client/index.ts';
+import { notOnHBase } from '../../client/index.ts';
+import type { ClusterConnection, ServerConnection } from '../../client/index.ts';
 import { isOnHBase } from '../../base/model/index.ts';
 import type { Connection, NormalizeResult } from '../../base/model/index.ts';
 import type { TargetConnection } from '../runtime/context.ts';

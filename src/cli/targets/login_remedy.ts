@@ -1,6 +1,6 @@
 /** Adds the command line's remedy to an HTTP port's refusal of a login. */
-import { AuthenticationException } from '../../protocol/client/index.ts';
-import { ApiException } from '../../protocol/client/txn/index.ts';
+import { AuthenticationException } from '../../client/index.ts';
+import { ApiException } from '../../client/http/index.ts';
 import type { ConnectFlags } from './connect_options.ts';
 
 const PASS_LOGIN =

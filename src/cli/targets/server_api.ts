@@ -1,6 +1,6 @@
 /** The target of the commands that only a running server can do: advertise, fixture and reset. */
 import type { Command } from 'commander';
-import type { ApiClient } from '../../protocol/client/txn/index.ts';
+import type { ApiClient } from '../../client/http/index.ts';
 import { HTTP_PORT } from '../../server/index.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';

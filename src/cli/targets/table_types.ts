@@ -1,8 +1,8 @@
 /** The types that a command's table has saved, and the rows and values that are given in them. */
-import type { CopiedIndexes, ExpiryRule } from '../../base/records/index.ts';
+import type { CopiedIndexes, ExpiryRule } from '../../records/index.ts';
 import { fromStringBinary } from '../../base/cell/index.ts';
-import type { RemoteConnection } from '../../protocol/client/index.ts';
-import { RecordCheck, checkKey, openToolTable, readExpiryRule } from '../../base/records/index.ts';
+import type { RemoteConnection } from '../../client/index.ts';
+import { RecordCheck, checkKey, openToolTable, readExpiryRule } from '../../records/index.ts';
 import { StoreException } from '../../io/index.ts';
 import {
   codecs,

@@ -4,7 +4,7 @@
  */
 import { joinHalves } from '../../base/cell/index.ts';
 import type { FeedHold, FeedHost } from '../engine/index.ts';
-import { selectRows, toChanges } from '../../base/front/index.ts';
+import { selectRows, toChanges } from '../../base/calls/index.ts';
 import { interruptible } from '../../io/index.ts';
 import {
   IllegalArgumentException,

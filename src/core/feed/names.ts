@@ -1,7 +1,7 @@
 /** Tables and families by the ids that the log has, of dropped ones too. */
 import type { Manifest, SchemaVersion } from '../../storage/manifest/index.ts';
 import { indexStateOf, recordFamiliesOf, tableSettings } from '../../base/model/index.ts';
-import { LEDGER_TABLE } from '../txn/index.ts';
+import { LEDGER_TABLE } from '../two_phase/index.ts';
 
 interface NamedTable {
   readonly name: string;

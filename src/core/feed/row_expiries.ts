@@ -17,7 +17,7 @@ import {
 } from '../../base/model/index.ts';
 import type { Result, ScanSpec } from '../../base/model/index.ts';
 import { findTtl, knownFamilyAt } from '../../base/mutation/index.ts';
-import type { WatchedRows } from '../../base/records/index.ts';
+import type { WatchedRows } from '../../records/index.ts';
 import { CellBatch } from '../../storage/region/index.ts';
 import type { Region } from '../../storage/region/index.ts';
 import { COUNT_STEP, type FeedHost, type TableState } from '../engine/index.ts';

@@ -1,6 +1,6 @@
 /** The keys of the rows that commits write or whose cells expire, for a watch (records/watch_rows.ts). */
 import type { FeedHost } from '../engine/index.ts';
-import type { WatchedRows } from '../../base/records/index.ts';
+import type { WatchedRows } from '../../records/index.ts';
 import { interruptible } from '../../io/index.ts';
 import { RowExpiries } from './row_expiries.ts';
 

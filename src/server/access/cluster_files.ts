@@ -3,7 +3,7 @@
  * the default file system, from which bulk loads take files, and the snapshots in `hbase.rootdir`.
  */
 import { posix } from 'node:path';
-import { exportSnapshot } from '../../tools/transfer/index.ts';
+import { exportSnapshot } from '../../tools/export/index.ts';
 import type { StoreConnection } from '../../embedded/index.ts';
 import { Mutex } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';

@@ -6,7 +6,7 @@
  */
 import { lookup } from 'node:dns/promises';
 import { IllegalArgumentException, booleanOf, requireText } from '../../base/model/index.ts';
-import { admitHBaseClients } from '../../protocol/wire/extension/index.ts';
+import { admitHBaseClients } from '../../protocol/cellar/index.ts';
 import { bindException } from '../errors.ts';
 import { Authenticator } from './auth.ts';
 import type { ApiAuth } from './auth.ts';

@@ -9,8 +9,8 @@ import {
   decodeTableName,
   encodeRegionInfo,
   encodeServerName,
-} from '../../protocol/wire/index.ts';
-import type { RegionInfo } from '../../protocol/wire/index.ts';
+} from '../../protocol/hbase/index.ts';
+import type { RegionInfo } from '../../protocol/hbase/index.ts';
 import { nested, schemaService } from '../master/service.ts';
 import type { AdminHandlers } from '../master/service.ts';
 import { nothing } from '../meta/handlers.ts';

@@ -16,8 +16,8 @@ import { DoNotRetryIOException, canonicalTableName } from '../../base/model/inde
 import { isEntryFamily, isEntryRow, recordFamiliesOf } from '../../base/model/index.ts';
 import { ASYNC_WAL, mutationOfBlock } from '../../base/mutation/index.ts';
 import type { ByteMutation } from '../../base/mutation/index.ts';
-import type { Decoded } from '../../protocol/wire/admin/schema.ts';
-import { CellBlock, MalformedMessageException } from '../../protocol/wire/index.ts';
+import type { Decoded } from '../../protocol/hbase/admin/schema.ts';
+import { CellBlock, MalformedMessageException } from '../../protocol/hbase/index.ts';
 import type { AdminHandler } from '../master/service.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
 

@@ -6,7 +6,7 @@
  *                             6 filter_by_operator (AND 0, OR 1) · 7 log_type (SLOW_LOG 0, LARGE_LOG 1)
  *     SlowLogResponses        1 slow_log_payloads
  */
-import { Fields, MessageWriter } from '../../protocol/wire/index.ts';
+import { Fields, MessageWriter } from '../../protocol/hbase/index.ts';
 import { boolMessage, noLogEntries } from '../meta/handlers.ts';
 import type { Handlers } from '../meta/handlers.ts';
 import type { RequestLog, SlowRequest } from '../metrics/request_log.ts';

@@ -6,7 +6,7 @@
  * call. The kit enforces the time limit, because only it can tell a hang from a breakpoint. Its
  * side is the package `io.cellardb.testing.callbacks`.
  */
-import type { UserClasses } from '../../protocol/wire/index.ts';
+import type { UserClasses } from '../../protocol/hbase/index.ts';
 import { JavaFilter } from './java_filter.ts';
 import { COMPARE, Jvm, OPEN_COMPARATOR } from './jvm.ts';
 

@@ -1,5 +1,5 @@
 /** Logs when the cluster behind `cellar gateway` stops responding, and when it responds again. */
-import { ConnectionException, TimeoutException } from '../../protocol/client/index.ts';
+import { ConnectionException, TimeoutException } from '../../client/index.ts';
 import type { GatewayContext } from './context.ts';
 
 const PROBE_INTERVAL_MS = 5000;

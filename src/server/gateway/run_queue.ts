@@ -5,7 +5,7 @@
  * A request that writes a hot row runs for seconds while the server is idle. The engine does not know
  * whose write it parks, so the requests that run at that time move to a second budget of equal size.
  */
-import { SMALL_REQUEST_BYTES } from '../../protocol/budget/index.ts';
+import { SMALL_REQUEST_BYTES } from '../memory/index.ts';
 import type { ParkedWrites } from '../rpc/parked_calls.ts';
 
 export const RUNNING_BYTES_MAX: number = 4 * 1024 * 1024;

@@ -7,7 +7,7 @@
  * It redirects all clients, so only an administrator may set it.
  */
 import type { FastifyInstance, FastifyReply } from 'fastify';
-import type { ApiClient } from '../../protocol/client/txn/index.ts';
+import type { ApiClient } from '../../client/http/index.ts';
 import { IllegalArgumentException, TransactionException } from '../../base/model/index.ts';
 import { HttpRefusal } from './api/answers.ts';
 import type { Authenticator } from './api/index.ts';

@@ -6,7 +6,7 @@ import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import type { Logger } from '../../core/engine/index.ts';
-import type { RequestMemory } from '../../protocol/budget/index.ts';
+import type { RequestMemory } from '../memory/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
 import { StoreException, toError } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';

@@ -1,7 +1,7 @@
 /** Reads the bodies of requests to the HTTP API and to REST, within the server's request memory. */
 import type { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import type { Hold } from '../../protocol/budget/index.ts';
+import type { Hold } from '../memory/index.ts';
 
 export interface BodySource {
   readonly stream: Readable;

@@ -1,7 +1,7 @@
 /** Large responses of the HTTP API and of REST count in the request memory until they are sent. */
 import { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyReply } from 'fastify';
-import { NO_MEMORY_FOR_RESPONSE } from '../../protocol/budget/index.ts';
+import { NO_MEMORY_FOR_RESPONSE } from '../memory/index.ts';
 import { HttpRefusal, shownError } from './api/answers.ts';
 import type { Answer } from './api/answers.ts';
 import type { ApiDependencies } from './api/dependencies.ts';

@@ -1,6 +1,6 @@
 /** Registers the routes that need a caller, each behind the access check of its declaration. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { credentialsRefusal } from '../../protocol/wire/extension/index.ts';
+import { credentialsRefusal } from '../../protocol/cellar/index.ts';
 import { ROUTES, addRoute } from './routes.ts';
 import { HttpRefusal, ok, shownError } from './api/answers.ts';
 import type { Answer } from './api/answers.ts';

@@ -7,7 +7,7 @@
 import { STATUS_CODES } from 'node:http';
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { TUNNEL_TARGET } from '../../protocol/wire/extension/index.ts';
+import { TUNNEL_TARGET } from '../../protocol/cellar/index.ts';
 import type { Authenticator } from './api/index.ts';
 
 /** `accept` gets each admitted socket, paused. Without it, RPC is off and the status is 501. */

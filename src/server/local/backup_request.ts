@@ -1,10 +1,10 @@
-/** Serves the purpose `backUp` of the local socket, which `wire/extension` describes. */
+/** Serves the purpose `backUp` of the local socket, which `protocol/cellar` describes. */
 import type { Socket } from 'node:net';
 import { grantBackups, parseBackupOption } from '../../embedded/index.ts';
 import type { BackupScheduleOptions } from '../../embedded/index.ts';
 import { toError } from '../../io/index.ts';
 import { StoreClosedException } from '../../base/model/index.ts';
-import { readLine } from '../../protocol/wire/extension/index.ts';
+import { readLine } from '../../protocol/cellar/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
 
 /**

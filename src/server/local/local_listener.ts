@@ -1,13 +1,13 @@
-/** The local socket of a shared folder. `wire/extension` describes its handshake. */
+/** The local socket of a shared folder. `protocol/cellar` describes its handshake. */
 import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
-import { readExactly } from '../../protocol/client/index.ts';
+import { readExactly } from '../../client/index.ts';
 import { IoException, connectionsAllowed, isAbstractName, socketPathsOf } from '../../io/index.ts';
 import { keepSocketFile } from '../../io/index.ts';
 import type { Env, HolderRecord } from '../../io/index.ts';
-import { CHALLENGE_SIZE, LOCAL_PURPOSES, PROOF_SIZE } from '../../protocol/wire/extension/index.ts';
-import { isProof, proofOf } from '../../protocol/wire/extension/index.ts';
-import type { LocalPurpose } from '../../protocol/wire/extension/index.ts';
+import { CHALLENGE_SIZE, LOCAL_PURPOSES, PROOF_SIZE } from '../../protocol/cellar/index.ts';
+import { isProof, proofOf } from '../../protocol/cellar/index.ts';
+import type { LocalPurpose } from '../../protocol/cellar/index.ts';
 
 const HANDSHAKES_MAX = 256;
 const HANDSHAKE_TIMEOUT_MS = 10_000;

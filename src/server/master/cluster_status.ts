@@ -1,6 +1,6 @@
 /** GetClusterStatus. A client names the parts that it wants by number; naming none means all. */
-import type { Encodable } from '../../protocol/wire/admin/schema.ts';
-import { encodeServerName, encodeTableName } from '../../protocol/wire/index.ts';
+import type { Encodable } from '../../protocol/hbase/admin/schema.ts';
+import { encodeServerName, encodeTableName } from '../../protocol/hbase/index.ts';
 import { HBASE_VERSION } from '../meta/index.ts';
 import { serverLoad } from '../meta/loads.ts';
 import type { RpcCall } from '../rpc/service.ts';

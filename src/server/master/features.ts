@@ -3,7 +3,7 @@
  * quotas and replication. Those respond as HBase does with the feature turned off.
  */
 import { DoNotRetryIOException } from '../../base/model/index.ts';
-import type { Decoded } from '../../protocol/wire/admin/schema.ts';
+import type { Decoded } from '../../protocol/hbase/admin/schema.ts';
 import { boolMessage, noLogEntries, nothing } from '../meta/handlers.ts';
 import type { Handler, Handlers } from '../meta/handlers.ts';
 import { RemoteException } from '../rpc/exceptions.ts';

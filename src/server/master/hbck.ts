@@ -3,14 +3,14 @@
  * regions are open as long as their table is enabled, so most methods find nothing to repair.
  */
 import { DoNotRetryIOException, UnknownRegionException } from '../../base/model/index.ts';
-import type { Decoded, Encodable } from '../../protocol/wire/admin/schema.ts';
+import type { Decoded, Encodable } from '../../protocol/hbase/admin/schema.ts';
 import {
   TABLE_DISABLED,
   TABLE_ENABLED,
   decodeRegionSpecifier,
   decodeTableName,
   encodeTableState,
-} from '../../protocol/wire/index.ts';
+} from '../../protocol/hbase/index.ts';
 import { nothing } from '../meta/handlers.ts';
 import type { RpcCall, RpcService } from '../rpc/service.ts';
 import { refuseSystemTable } from './master.ts';

@@ -11,8 +11,8 @@ import {
   checkNamespaceName,
   parseTableName,
 } from '../../base/model/index.ts';
-import type { Decoded, Encodable } from '../../protocol/wire/admin/schema.ts';
-import { decodeRegionInfo, decodeTableName } from '../../protocol/wire/index.ts';
+import type { Decoded, Encodable } from '../../protocol/hbase/admin/schema.ts';
+import { decodeRegionInfo, decodeTableName } from '../../protocol/hbase/index.ts';
 import type { RpcService } from '../rpc/service.ts';
 import { RemoteException } from '../rpc/exceptions.ts';
 import { describeProcedure, nonceOf } from './procedures.ts';

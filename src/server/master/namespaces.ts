@@ -4,7 +4,7 @@ import {
   DoNotRetryIOException,
   parseTableName,
 } from '../../base/model/index.ts';
-import { decodeNamespace, encodeNamespace } from '../../protocol/wire/index.ts';
+import { decodeNamespace, encodeNamespace } from '../../protocol/hbase/index.ts';
 import type { Master } from './master.ts';
 import { nested } from './service.ts';
 import type { AdminHandlers } from './service.ts';

@@ -6,7 +6,7 @@
  */
 import { toError } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { Encodable } from '../../protocol/wire/admin/schema.ts';
+import type { Encodable } from '../../protocol/hbase/admin/schema.ts';
 import { exceptionOf } from '../rpc/exceptions.ts';
 
 /** GetProcedureResultResponse.State. */

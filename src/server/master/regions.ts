@@ -4,8 +4,8 @@
 import { encodedRegionName } from '../../storage/manifest/index.ts';
 import { ConstraintException, UnknownRegionException } from '../../base/model/index.ts';
 import type { Region } from '../../storage/region/index.ts';
-import { decodeRegionInfo, decodeRegionSpecifier } from '../../protocol/wire/index.ts';
-import type { RegionInfo } from '../../protocol/wire/index.ts';
+import { decodeRegionInfo, decodeRegionSpecifier } from '../../protocol/hbase/index.ts';
+import type { RegionInfo } from '../../protocol/hbase/index.ts';
 import type { TableState } from '../../core/engine/index.ts';
 import { META_ENCODED_NAME, META_REGION_NAME } from '../meta/index.ts';
 import { RemoteException } from '../rpc/exceptions.ts';

@@ -1,8 +1,8 @@
-/** Services whose messages are those of `wire/admin/schema.ts`. */
-import { decodeRequest, encodeResponse } from '../../protocol/wire/admin/codec.ts';
-import type { AdminMethod, Decoded, Encodable } from '../../protocol/wire/admin/schema.ts';
-import type { RequestName, ResponseName } from '../../protocol/wire/admin/schema.ts';
-import { Fields } from '../../protocol/wire/index.ts';
+/** Services whose messages are those of `protocol/hbase/admin/schema.ts`. */
+import { decodeRequest, encodeResponse } from '../../protocol/hbase/admin/codec.ts';
+import type { AdminMethod, Decoded, Encodable } from '../../protocol/hbase/admin/schema.ts';
+import type { RequestName, ResponseName } from '../../protocol/hbase/admin/schema.ts';
+import { Fields } from '../../protocol/hbase/index.ts';
 import { serviceOf } from '../meta/handlers.ts';
 import type { Handlers } from '../meta/handlers.ts';
 import type { RpcCall, RpcService } from '../rpc/service.ts';

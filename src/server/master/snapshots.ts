@@ -9,7 +9,7 @@ import {
 } from '../../base/model/index.ts';
 import { canonicalTableName } from '../../base/model/index.ts';
 import type { SnapshotDescription } from '../../base/model/index.ts';
-import type { Decoded, Encodable } from '../../protocol/wire/admin/schema.ts';
+import type { Decoded, Encodable } from '../../protocol/hbase/admin/schema.ts';
 import type { ClusterFiles } from '../access/cluster_files.ts';
 import { RemoteException } from '../rpc/exceptions.ts';
 import { checkNewTable } from './master.ts';

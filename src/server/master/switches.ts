@@ -3,8 +3,8 @@
  * the engine. The others only keep their value, since a single server has none of those chores.
  */
 import { parseTableName } from '../../base/model/index.ts';
-import type { Decoded } from '../../protocol/wire/admin/schema.ts';
-import { decodeTableName } from '../../protocol/wire/index.ts';
+import type { Decoded } from '../../protocol/hbase/admin/schema.ts';
+import { decodeTableName } from '../../protocol/hbase/index.ts';
 import { namePattern } from '../meta/regex.ts';
 import type { SwitchName } from '../meta/index.ts';
 import type { Master } from './master.ts';

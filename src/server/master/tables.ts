@@ -19,7 +19,7 @@ import {
   familySpecOf,
   asSentByHBase,
 } from '../../base/model/descriptors/changes.ts';
-import type { Decoded, Encodable } from '../../protocol/wire/admin/schema.ts';
+import type { Decoded, Encodable } from '../../protocol/hbase/admin/schema.ts';
 import {
   decodeFamily,
   decodeTable,
@@ -28,7 +28,7 @@ import {
   encodeTableName,
   encodeTableState,
   latin1,
-} from '../../protocol/wire/index.ts';
+} from '../../protocol/hbase/index.ts';
 import { META_TABLE } from '../meta/index.ts';
 import { namePattern } from '../meta/regex.ts';
 import { checkTrackers, trackerChange } from './file_tracker.ts';

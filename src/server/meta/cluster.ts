@@ -1,6 +1,6 @@
 /** Presents this process as a cluster: its id, its system tables and its advertised names. */
 import type { RegionService } from '../../core/engine/index.ts';
-import type { ServerName } from '../../protocol/wire/index.ts';
+import type { ServerName } from '../../protocol/hbase/index.ts';
 import type { ServerPlace } from '../net/place.ts';
 import type { SystemRegion } from '../rpc/service.ts';
 import { Switches } from './switches.ts';

@@ -1,5 +1,5 @@
 /** Builds services whose requests and responses have no cell blocks. */
-import { EMPTY_MESSAGE, Fields, MessageWriter } from '../../protocol/wire/index.ts';
+import { EMPTY_MESSAGE, Fields, MessageWriter } from '../../protocol/hbase/index.ts';
 import type { RpcCall, RpcMethod, RpcService } from '../rpc/service.ts';
 
 /** Returns the response to a request: `EMPTY_MESSAGE` if it has no fields. */

@@ -8,7 +8,7 @@
  *                  7 report_start_time, 8 report_end_time, 9 info_server_port
  */
 import type { RegionDescription } from '../../base/model/index.ts';
-import { MessageWriter, encodeRegionSpecifier } from '../../protocol/wire/index.ts';
+import { MessageWriter, encodeRegionSpecifier } from '../../protocol/hbase/index.ts';
 import type { Cluster } from './cluster.ts';
 import { fullName } from './system_tables.ts';
 

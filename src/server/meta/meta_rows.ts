@@ -21,7 +21,7 @@ import {
   withMagic,
   type RegionInfo,
   type ServerName,
-} from '../../protocol/wire/index.ts';
+} from '../../protocol/hbase/index.ts';
 
 /** Clients require this column. Its value has no meaning here. */
 const OPEN_SEQUENCE_NUMBER = 2;

@@ -1,6 +1,6 @@
 /** Counts and times the requests of all protocols of one server, and keeps the latest slow ones. */
 import type { Logger } from '../../core/engine/index.ts';
-import { SlowLog } from '../../base/front/index.ts';
+import { SlowLog } from '../../base/calls/index.ts';
 import type { Clock } from '../../io/index.ts';
 
 /** By default a request that takes this long is slow. */

@@ -2,7 +2,7 @@
 import type { StoreConnection } from '../../embedded/index.ts';
 import { LATENCY_BOUNDS_MS, physicalMsOf } from '../../storage/tso/index.ts';
 import type { OracleSnapshot, TsoMetrics } from '../../storage/tso/index.ts';
-import { TXN_LATENCY_BOUNDS_MS } from '../../core/txn/index.ts';
+import { TXN_LATENCY_BOUNDS_MS } from '../../core/two_phase/index.ts';
 import { counter, gauge, histogram } from './metric.ts';
 import type { Metric, Sample } from './metric.ts';
 

@@ -1,6 +1,6 @@
 /** The registry that needs no ZooKeeper. It names this server for every role. */
-import { EXTENSION_VERSION } from '../../protocol/wire/extension/index.ts';
-import { encodeRegionInfo, encodeServerName } from '../../protocol/wire/index.ts';
+import { EXTENSION_VERSION } from '../../protocol/cellar/index.ts';
+import { encodeRegionInfo, encodeServerName } from '../../protocol/hbase/index.ts';
 import { schemaService } from '../master/service.ts';
 import { META_REGION } from '../meta/index.ts';
 import type { Cluster } from '../meta/index.ts';

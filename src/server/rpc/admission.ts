@@ -4,7 +4,7 @@ import {
   EXTENSION_SERVICE,
   admitHBaseClients,
   credentialsRefusal,
-} from '../../protocol/wire/extension/index.ts';
+} from '../../protocol/cellar/index.ts';
 import { Authenticator } from '../access/auth.ts';
 import type { ApiAuth } from '../access/auth.ts';
 import { AccessDeniedException } from '../errors.ts';

@@ -11,7 +11,7 @@
  * begins for a client that has a response to take, and clients that make no progress are dropped.
  * The same holds while calls and responses have more than the server's request memory leaves them.
  */
-import type { Pool, RequestMemory } from '../../protocol/budget/index.ts';
+import type { Pool, RequestMemory } from '../memory/index.ts';
 import type { Env, Timer } from '../../io/index.ts';
 import type { RpcLimits } from './limits.ts';
 import { ParkedCalls } from './parked_calls.ts';

@@ -1,6 +1,6 @@
 /** Decodes, runs and answers the calls of one RPC connection. Several may run at a time. */
 import type { Socket } from 'node:net';
-import { ProtoReader, RequestHeader, exceptionFrame } from '../../protocol/wire/index.ts';
+import { ProtoReader, RequestHeader, exceptionFrame } from '../../protocol/hbase/index.ts';
 import { regionOfCall } from './call_table.ts';
 import type { ConnectionContext } from './context.ts';
 import { RemoteException, exceptionOf } from './exceptions.ts';

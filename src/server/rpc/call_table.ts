@@ -1,7 +1,7 @@
 /** Finds the table and region of a call, for the log of slow requests. */
 import { toStringBinary } from '../../base/cell/index.ts';
 import { DoNotRetryIOException } from '../../base/model/index.ts';
-import { ProtoReader } from '../../protocol/wire/index.ts';
+import { ProtoReader } from '../../protocol/hbase/index.ts';
 
 /**
  * Returns the region that a Get, Mutate, Scan or Multi request names (its last one), and its table.

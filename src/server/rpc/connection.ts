@@ -4,11 +4,11 @@
  * never reads makes the server hold a bounded number of bytes.
  */
 import type { Socket } from 'node:net';
-import { SMALL_REQUEST_BYTES } from '../../protocol/budget/index.ts';
-import type { Hold } from '../../protocol/budget/index.ts';
+import { SMALL_REQUEST_BYTES } from '../memory/index.ts';
+import type { Hold } from '../memory/index.ts';
 import { nextTick } from '../../io/index.ts';
 import type { Timer } from '../../io/index.ts';
-import { CALL_ID_NONE, exceptionFrame } from '../../protocol/wire/index.ts';
+import { CALL_ID_NONE, exceptionFrame } from '../../protocol/hbase/index.ts';
 import { SMALL_BUFFER_BYTES } from './budget.ts';
 import type { BudgetUser } from './budget.ts';
 import { CallRunner } from './call_runner.ts';

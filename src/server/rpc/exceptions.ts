@@ -4,7 +4,7 @@
  * subclass, and a temporary failure as any other class.
  */
 import { StoreException, shortenMessage } from '../../io/index.ts';
-import type { ExceptionMessage } from '../../protocol/wire/index.ts';
+import type { ExceptionMessage } from '../../protocol/hbase/index.ts';
 
 const HBASE = 'org.apache.hadoop.hbase.';
 

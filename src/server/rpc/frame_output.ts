@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import { putU32 } from '../../base/cell/index.ts';
-import { ProtoWriter, lengthOfPieces, writeResponseHeader } from '../../protocol/wire/index.ts';
+import { ProtoWriter, lengthOfPieces, writeResponseHeader } from '../../protocol/hbase/index.ts';
 import type { DirectSocket } from './direct_socket.ts';
 
 /** Pieces up to this size are copied. */

@@ -9,11 +9,11 @@ import {
   AUTH_SIMPLE,
   CALL_ID_NONE,
   MAGIC,
-} from '../../protocol/wire/index.ts';
-import { PREAMBLE_REGISTRY, PREAMBLE_SECURITY, PREAMBLE_SIZE } from '../../protocol/wire/index.ts';
-import { ProtoWriter, RPC_VERSION, cellCodecOf, compressorOf } from '../../protocol/wire/index.ts';
-import { exceptionFrame, frameOf, readConnectionHeader } from '../../protocol/wire/index.ts';
-import type { CellCodec, Compressor } from '../../protocol/wire/index.ts';
+} from '../../protocol/hbase/index.ts';
+import { PREAMBLE_REGISTRY, PREAMBLE_SECURITY, PREAMBLE_SIZE } from '../../protocol/hbase/index.ts';
+import { ProtoWriter, RPC_VERSION, cellCodecOf, compressorOf } from '../../protocol/hbase/index.ts';
+import { exceptionFrame, frameOf, readConnectionHeader } from '../../protocol/hbase/index.ts';
+import type { CellCodec, Compressor } from '../../protocol/hbase/index.ts';
 import { TLS_IS_OFF, isTlsHello } from '../net/tls.ts';
 import type { ConnectionContext } from './context.ts';
 import { RemoteException, exceptionOf } from './exceptions.ts';

@@ -6,7 +6,7 @@
  * The engine does not know which call a write came from. Every connection therefore gets the whole
  * allowance, and `requestBytesMax` bounds the calls that are not parked.
  */
-import type { Pool } from '../../protocol/budget/index.ts';
+import type { Pool } from '../memory/index.ts';
 import type { RegionService } from '../../core/engine/index.ts';
 
 export type ParkedWrites = RegionService['mutations']['parked'];

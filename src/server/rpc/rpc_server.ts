@@ -1,6 +1,6 @@
 /** The server of HBase's native RPC. */
 import type { Socket } from 'node:net';
-import type { RequestMemory } from '../../protocol/budget/index.ts';
+import type { RequestMemory } from '../memory/index.ts';
 import { connectionsAllowed } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Logger, RegionService } from '../../core/engine/index.ts';

@@ -1,4 +1,4 @@
-import { REQUEST_MEMORY_BYTES, RequestMemory } from '../../protocol/budget/index.ts';
+import { REQUEST_MEMORY_BYTES, RequestMemory } from '../memory/index.ts';
 import type { ServerOptions } from './server_api.ts';
 
 type Options = Pick<ServerOptions, 'requestMemoryBytes' | 'rpc' | 'thrift' | 'thrift2' | 'rest'>;

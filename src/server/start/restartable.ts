@@ -2,11 +2,11 @@
  * A server that tests stop and start while its store stays open. Each start is a new server on the
  * same ports: it has a new start code, and none of the earlier connections and scanners.
  */
-import type { RequestMemory } from '../../protocol/budget/index.ts';
+import type { RequestMemory } from '../memory/index.ts';
 import { Fixtures, StoreConnection } from '../../embedded/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Connection } from '../../base/model/index.ts';
-import type { UserClasses } from '../../protocol/wire/index.ts';
+import type { UserClasses } from '../../protocol/hbase/index.ts';
 import { ClusterFiles } from '../access/cluster_files.ts';
 import type { ClusterFolders } from '../access/cluster_files.ts';
 import { parseHostPort } from '../net/place.ts';

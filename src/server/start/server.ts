@@ -1,16 +1,16 @@
 /** Starts and stops the listeners that serve one store. */
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
-import type { RequestMemory } from '../../protocol/budget/index.ts';
+import type { RequestMemory } from '../memory/index.ts';
 import { Fixtures, StoreConnection, isFixture, openEmbedded } from '../../embedded/index.ts';
 import type { Logger } from '../../core/engine/index.ts';
-import { SERVER_CHECKS, checkSlowRequestMs, withChecks } from '../../base/front/index.ts';
-import { checkGatewayLimits, resolveGatewayLimits } from '../../protocol/gateway/index.ts';
+import { SERVER_CHECKS, checkSlowRequestMs, withChecks } from '../../base/calls/index.ts';
+import { checkGatewayLimits, resolveGatewayLimits } from '../gateway/index.ts';
 import { realEnv } from '../../io/index.ts';
 import type { Env, FileSystem } from '../../io/index.ts';
 import { IllegalArgumentException } from '../../base/model/index.ts';
 import type { Connection } from '../../base/model/index.ts';
-import type { UserClasses } from '../../protocol/wire/index.ts';
+import type { UserClasses } from '../../protocol/hbase/index.ts';
 import { readFollowing } from '../../tools/migration/index.ts';
 import { AllowedPaths } from '../access/allowed_paths.ts';
 import type { ClusterFiles } from '../access/cluster_files.ts';

@@ -1,7 +1,7 @@
 /** The public options and interface of a server. */
 import type { FastifyBaseLogger } from 'fastify';
 import type { Logger } from '../../core/engine/index.ts';
-import type { GatewayLimits } from '../../protocol/gateway/index.ts';
+import type { GatewayLimits } from '../gateway/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Connection } from '../../base/model/index.ts';
 import type { ApiAuth, ApiOptions } from '../http/api/index.ts';

@@ -1,6 +1,6 @@
 /** Gateways without a store of their own, in front of a Cellar server or Apache HBase. */
-import type { RemoteConnection } from '../../protocol/client/index.ts';
-import { resolveGatewayLimits } from '../../protocol/gateway/index.ts';
+import type { RemoteConnection } from '../../client/index.ts';
+import { resolveGatewayLimits } from '../gateway/index.ts';
 import type { ProtocolServer } from '../net/protocol_server.ts';
 import { Listener } from '../net/listener.ts';
 import { RequestLog } from '../metrics/request_log.ts';

@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import type { FastifyBaseLogger } from 'fastify';
 import type { Logger } from '../../core/engine/index.ts';
-import { RequestMemory } from '../../protocol/budget/index.ts';
+import { RequestMemory } from '../memory/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { PortableConnection, PortableTable } from '../../base/model/index.ts';
 import { FailoverOracle, LEASE_FAMILY } from '../../storage/tso/index.ts';

@@ -11,8 +11,8 @@
  *     /hbase/backup-masters, /hbase/table/<table>, /hbase/namespace/<namespace>
  */
 import { IllegalArgumentException, shown } from '../../base/model/index.ts';
-import { EXTENSION_VERSION } from '../../protocol/wire/extension/index.ts';
-import { EXTENSION_FIELD } from '../../protocol/wire/index.ts';
+import { EXTENSION_VERSION } from '../../protocol/cellar/index.ts';
+import { EXTENSION_FIELD } from '../../protocol/hbase/index.ts';
 import {
   MessageWriter,
   encodeNamespace,
@@ -20,7 +20,7 @@ import {
   encodeTableState,
   serverNameText,
   withMagic,
-} from '../../protocol/wire/index.ts';
+} from '../../protocol/hbase/index.ts';
 import type { Cluster } from '../meta/index.ts';
 
 const OPEN = 3;

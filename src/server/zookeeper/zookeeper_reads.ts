@@ -22,8 +22,8 @@ import {
   ZK_SET_WATCHES2,
   ZK_SYNC,
   ZK_UNIMPLEMENTED,
-} from '../../protocol/wire/index.ts';
-import type { ZkOperation, ZkRequest, ZkStat } from '../../protocol/wire/index.ts';
+} from '../../protocol/hbase/index.ts';
+import type { ZkOperation, ZkRequest, ZkStat } from '../../protocol/hbase/index.ts';
 import type { Cluster } from '../meta/index.ts';
 import { znodeAt } from './znodes.ts';
 import type { Znode } from './znodes.ts';

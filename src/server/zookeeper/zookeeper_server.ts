@@ -3,7 +3,7 @@
  * its connection; a client that returns with an old session is accepted.
  */
 import type { Socket } from 'node:net';
-import type { Pool, RequestMemory } from '../../protocol/budget/index.ts';
+import type { Pool, RequestMemory } from '../memory/index.ts';
 import type { Logger } from '../../core/engine/index.ts';
 import { connectionsAllowed } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';

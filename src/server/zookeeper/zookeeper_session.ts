@@ -1,6 +1,6 @@
 /** One connection to the ZooKeeper endpoint: framing, the handshake and the session timeout. */
 import type { Socket } from 'node:net';
-import type { Hold } from '../../protocol/budget/index.ts';
+import type { Hold } from '../memory/index.ts';
 import type { Logger } from '../../core/engine/index.ts';
 import { StoreException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
@@ -13,8 +13,8 @@ import {
   readZkRequest,
   zkConnectResponse,
   zkReply,
-} from '../../protocol/wire/index.ts';
-import type { ZkRequest } from '../../protocol/wire/index.ts';
+} from '../../protocol/hbase/index.ts';
+import type { ZkRequest } from '../../protocol/hbase/index.ts';
 import type { Cluster } from '../meta/index.ts';
 import { logIfTlsHello } from '../net/tls.ts';
 import { ZXID, respond } from './zookeeper_reads.ts';

@@ -69,7 +69,7 @@ export function isTransactionFile(manifest: ManifestReader, record: FileRecord):
   return record.kind === 'staged' || (table !== undefined && isHiddenTable(table.name));
 }
 
-/** On disk: the transaction status table (txn/ledger.ts), in HBase's own namespace. */
+/** On disk: the transaction status table (core/two_phase/ledger.ts), in HBase's own namespace. */
 export const LEDGER_TABLE = 'hbase:cellar_txn';
 export const LEDGER_FAMILIES: readonly string[] = ['p', 'r'];
 

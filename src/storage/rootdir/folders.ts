@@ -17,7 +17,7 @@ import {
   decodeTable,
   Fields,
   type RegionInfo,
-} from '../../protocol/wire/index.ts';
+} from '../../protocol/hbase/index.ts';
 import { SNAPSHOTS, SNAPSHOT_MANIFEST, encodedNameOf } from './snapshot_layout.ts';
 import { decodeMessage, type ForeignFile, type ListedRegion, resolveFiles } from './store_files.ts';
 

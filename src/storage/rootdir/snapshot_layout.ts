@@ -18,7 +18,7 @@ import {
   encodeRegionInfo,
   encodeTable,
   type RegionInfo,
-} from '../../protocol/wire/index.ts';
+} from '../../protocol/hbase/index.ts';
 
 export const SNAPSHOTS = '.hbase-snapshot';
 export const SNAPSHOT_MANIFEST = 'data.manifest';

@@ -11,7 +11,7 @@
 import { NO_BYTES } from '../../base/cell/index.ts';
 import { CorruptionException, type FileSystem, StoreException } from '../../io/index.ts';
 import { parseTableName } from '../../base/model/index.ts';
-import { Fields, type RegionInfo } from '../../protocol/wire/index.ts';
+import { Fields, type RegionInfo } from '../../protocol/hbase/index.ts';
 import { BlockCache, HFileReader, INFO_COMPACTION_EVENT, type RowRange } from '../hfile/index.ts';
 
 const LINK = /^(?:(\w+)=)?([\w.-]+)=([0-9a-f]+)-([0-9a-f]+\w*)(?:\.[0-9a-f]+)?$/;

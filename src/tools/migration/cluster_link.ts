@@ -1,13 +1,9 @@
 /** The connection that a push or a pull has to its cluster. */
-import { InterruptedIOException } from '../work/index.ts';
-import type { Work } from '../work/index.ts';
-import { AuthenticationException, connect } from '../../protocol/client/index.ts';
-import type {
-  ClusterConnection,
-  ConnectOptions,
-  RemoteConnection,
-} from '../../protocol/client/index.ts';
-import { admitHBaseClients, credentialsRefusal } from '../../protocol/wire/extension/index.ts';
+import { InterruptedIOException } from '../common/index.ts';
+import type { Work } from '../common/index.ts';
+import { AuthenticationException, connect } from '../../client/index.ts';
+import type { ClusterConnection, ConnectOptions, RemoteConnection } from '../../client/index.ts';
+import { admitHBaseClients, credentialsRefusal } from '../../protocol/cellar/index.ts';
 import { MigrationException } from './errors.ts';
 import type { LocalStore } from './local_store.ts';
 

@@ -1,5 +1,5 @@
 /** Finds out whether a cluster has a compression codec, by creating a table that uses it. */
-import type { ClusterConnection } from '../../protocol/client/index.ts';
+import type { ClusterConnection } from '../../client/index.ts';
 import { StoreException } from '../../io/index.ts';
 import { parseTableName } from '../../base/model/index.ts';
 import type { TableSchema } from '../../base/model/index.ts';

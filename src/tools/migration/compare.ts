@@ -1,7 +1,7 @@
 /** Compares the visible cells of a table and its copy: every version, with timestamp and value. */
-import type { Work } from '../work/index.ts';
+import type { Work } from '../common/index.ts';
 import { TAG_TTL, compareCells, equalBytes, u16, u64 } from '../../base/cell/index.ts';
-import type { RawCell } from '../../protocol/client/index.ts';
+import type { RawCell } from '../../client/index.ts';
 import { SnapshotTooOld, TTL_FOREVER, familySettings } from '../../base/model/index.ts';
 import type { Cell, Result, Scanner, Table, TableSchema } from '../../base/model/index.ts';
 import { isSameColumn, sizeOf } from './copy.ts';

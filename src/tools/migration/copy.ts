@@ -1,7 +1,7 @@
 /** Copies the cells of a table with their timestamps, versions and delete markers. */
-import type { Work } from '../work/index.ts';
+import type { Work } from '../common/index.ts';
 import { equalBytes } from '../../base/cell/index.ts';
-import type { RawCell } from '../../protocol/client/index.ts';
+import type { RawCell } from '../../client/index.ts';
 import { familySettings } from '../../base/model/index.ts';
 import type { Cell, ScanOptions, Scanner, TableSchema } from '../../base/model/index.ts';
 

@@ -7,9 +7,9 @@
  * deny it. The clock alone would lose a write that was stamped before the copy and visible after it.
  * Read points alone do not cover the regions that were gone by then.
  */
-import type { Work } from '../work/index.ts';
-import type { ClusterConnection } from '../../protocol/client/index.ts';
-import { Fields, MessageWriter, decodeServerName } from '../../protocol/wire/index.ts';
+import type { Work } from '../common/index.ts';
+import type { ClusterConnection } from '../../client/index.ts';
+import { Fields, MessageWriter, decodeServerName } from '../../protocol/hbase/index.ts';
 
 /** ClusterStatus.Option. */
 const LIVE_SERVERS = 2;

@@ -1,5 +1,5 @@
 /** Stops and restarts local writes, through the tables' READONLY attribute. */
-import type { Work } from '../work/index.ts';
+import type { Work } from '../common/index.ts';
 import type { TransactionStatus } from '../../base/model/index.ts';
 import { AWAITED_LEAD_MS_MAX } from '../../storage/tso/index.ts';
 import { MigrationException } from './errors.ts';

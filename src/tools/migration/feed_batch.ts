@@ -1,5 +1,5 @@
 /** Gathers cells of the change feed into writes whose outcome does not depend on retries. */
-import type { ClusterConnection } from '../../protocol/client/index.ts';
+import type { ClusterConnection } from '../../client/index.ts';
 import type { ChangeCell } from '../../core/feed/index.ts';
 import { BATCH_BYTES, BATCH_CELLS, sizeOf } from './copy.ts';
 

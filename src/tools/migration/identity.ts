@@ -3,7 +3,7 @@
  * table no id, but a region's name holds the time of its creation, and neither a truncation nor a
  * drop leaves a region. A region that is still there therefore proves that the table is the same.
  */
-import type { ClusterConnection } from '../../protocol/client/index.ts';
+import type { ClusterConnection } from '../../client/index.ts';
 import { MigrationException } from './errors.ts';
 
 /** ClusterStatus.Option. */

@@ -1,5 +1,5 @@
 /** Brings the cluster's tables to the state of the local ones at a TSO, and verifies them. */
-import { scanBytes } from '../work/index.ts';
+import { scanBytes } from '../common/index.ts';
 import { toStringBinary } from '../../base/cell/index.ts';
 import { changesOf } from '../../core/feed/index.ts';
 import type { CommitChange } from '../../core/feed/index.ts';

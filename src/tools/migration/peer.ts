@@ -1,8 +1,8 @@
 /** The replication peer that `pull --follow` keeps on a cluster. */
-import { Work } from '../work/index.ts';
-import type { WorkOptions } from '../work/index.ts';
-import { parseClusterUrl } from '../../protocol/client/index.ts';
-import type { ClusterConnection } from '../../protocol/client/index.ts';
+import { Work } from '../common/index.ts';
+import type { WorkOptions } from '../common/index.ts';
+import { parseClusterUrl } from '../../client/index.ts';
+import type { ClusterConnection } from '../../client/index.ts';
 import { StoreException } from '../../io/index.ts';
 import { IllegalArgumentException } from '../../base/model/index.ts';
 import type { TableSchema } from '../../base/model/index.ts';

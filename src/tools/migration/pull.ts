@@ -1,7 +1,7 @@
 /** Copies tables of a cluster into a store, and makes the store a replication peer for them. */
-import { Work, addNote } from '../work/index.ts';
-import type { WorkOptions } from '../work/index.ts';
-import { buildUnready, type CopiedIndexes } from '../../base/records/index.ts';
+import { Work, addNote } from '../common/index.ts';
+import type { WorkOptions } from '../common/index.ts';
+import { buildUnready, type CopiedIndexes } from '../../records/index.ts';
 import { isError } from '../../io/index.ts';
 import {
   TableNotFoundException,

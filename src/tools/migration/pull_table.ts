@@ -1,8 +1,8 @@
 /** The checks and the copy of one table of a pull. */
-import type { Work } from '../work/index.ts';
+import type { Work } from '../common/index.ts';
 import { equalBytes } from '../../base/cell/index.ts';
-import { encodeCellBlock, scanWithRecordTtls } from '../../protocol/client/index.ts';
-import type { ClusterConnection } from '../../protocol/client/index.ts';
+import { encodeCellBlock, scanWithRecordTtls } from '../../client/index.ts';
+import type { ClusterConnection } from '../../client/index.ts';
 import { withoutEntries, parseTable } from '../../base/model/index.ts';
 import type { Cell, ScanOptions, TableDescription } from '../../base/model/index.ts';
 import { ASYNC_WAL, mutationOfBlock } from '../../base/mutation/index.ts';

@@ -1,8 +1,8 @@
 /** Moves a live store to a cluster: copy, catch up, compare, cut over. */
-import { Work, addNote } from '../work/index.ts';
-import type { WorkOptions } from '../work/index.ts';
-import { parseClusterUrl } from '../../protocol/client/index.ts';
-import { buildUnready } from '../../base/records/index.ts';
+import { Work, addNote } from '../common/index.ts';
+import type { WorkOptions } from '../common/index.ts';
+import { parseClusterUrl } from '../../client/index.ts';
+import { buildUnready } from '../../records/index.ts';
 import { isError } from '../../io/index.ts';
 import type { PortableConnection } from '../../base/model/index.ts';
 import { TableNotEnabledException, TableNotFoundException } from '../../base/model/index.ts';

@@ -6,8 +6,8 @@
  * has not been truncated by another since, and has no family of another's. Its regions show a
  * truncation; once splits have replaced them all, its cells do.
  */
-import type { Work } from '../work/index.ts';
-import type { ClusterConnection, RawCell } from '../../protocol/client/index.ts';
+import type { Work } from '../common/index.ts';
+import type { ClusterConnection, RawCell } from '../../client/index.ts';
 import { SnapshotTooOld } from '../../base/model/index.ts';
 import type { Result, TableSchema } from '../../base/model/index.ts';
 import { optionalCodecsOf, tryCodec } from './codec_probe.ts';

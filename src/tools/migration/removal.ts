@@ -3,7 +3,7 @@
  * that it wrote them itself. A table is disabled before that snapshot, so that no write is
  * acknowledged between the snapshot and the truncation or drop.
  */
-import type { RawCell } from '../../protocol/client/index.ts';
+import type { RawCell } from '../../client/index.ts';
 import { whileDisabled } from '../../base/model/index.ts';
 import type { Cell, PortableConnection } from '../../base/model/index.ts';
 import { among } from './compare.ts';

@@ -6,7 +6,7 @@ import type { EmbeddedConnection } from '../../core/engine/index.ts';
 import { overriding } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { TargetIo } from '../backup/index.ts';
-import { InterruptedIOException } from '../work/index.ts';
+import { InterruptedIOException } from '../common/index.ts';
 import { TASKS } from './task_table.ts';
 import type { Task, TaskWork } from './task_types.ts';
 import { runTask } from './tasks.ts';

@@ -2,7 +2,7 @@
  * Checks the members of tasks that came from outside, and returns them. The work itself checks most
  * options. All throw IllegalArgumentException.
  */
-import { BACKUPS_CHECKS } from '../../base/front/index.ts';
+import { BACKUPS_CHECKS } from '../../base/calls/index.ts';
 import {
   IllegalArgumentException,
   Mistakes,

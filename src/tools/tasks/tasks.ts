@@ -1,6 +1,6 @@
 /** Checks and runs tasks by the table of task_table.ts. */
 import { resolve } from 'node:path';
-import type { RemoteConnection } from '../../protocol/client/index.ts';
+import type { RemoteConnection } from '../../client/index.ts';
 import type { EmbeddedConnection } from '../../core/engine/index.ts';
 import { invariant, isAbsolutePath, isBucketUrl, machineOf } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';

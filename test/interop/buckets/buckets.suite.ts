@@ -20,7 +20,7 @@ import {
   verifyBackups,
 } from '../../../src/index.ts';
 import { s3Buckets } from '../../../src/io/bucket/s3_bucket.ts';
-import { sideBySide } from '../../../src/tools/work/index.ts';
+import { sideBySide } from '../../../src/tools/common/index.ts';
 import { kill } from '../../support/processes.ts';
 import { Site } from '../../support/scheduled.ts';
 import { BUCKET, KEYS, startMinio, useEndpoint } from './minio.ts';

@@ -4,9 +4,9 @@ import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { openEmbedded } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { declareTable, typedTable } from '../../../src/base/records/index.ts';
+import { declareTable, typedTable } from '../../../src/records/index.ts';
 import { codecs, readColumnTypes } from '../../../src/base/model/index.ts';
-import { mapOf, orderedKey } from '../../../src/base/model/records/index.ts';
+import { mapOf, orderedKey } from '../../../src/records/types/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { button, checkPage, field, firstRow, keys, openPage } from './browser.ts';
 

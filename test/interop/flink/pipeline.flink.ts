@@ -1,6 +1,6 @@
 /** Cellar, an aggregate over its changes, and Cellar again, under writers and kills. */
 import { expect, test } from 'vitest';
-import type { RemoteConnection } from '../../../src/protocol/client/index.ts';
+import type { RemoteConnection } from '../../../src/client/index.ts';
 import { openEmbedded } from '../../../src/embedded/index.ts';
 import { scratchFolder } from '../../support/processes.ts';
 import { until, useCluster } from './cluster.ts';

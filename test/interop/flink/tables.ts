@@ -1,6 +1,6 @@
 /** The Cellar server of a Flink test, and the SQL that declares tables. */
-import { connect } from '../../../src/protocol/client/index.ts';
-import type { RemoteConnection } from '../../../src/protocol/client/index.ts';
+import { connect } from '../../../src/client/index.ts';
+import type { RemoteConnection } from '../../../src/client/index.ts';
 import { openEmbedded } from '../../../src/embedded/index.ts';
 import type { Result, TableSpec } from '../../../src/base/model/index.ts';
 import { scratchFolder, serve } from '../../support/processes.ts';

@@ -1,7 +1,7 @@
 /** `connect()` on three region servers under kills, pauses, moves, splits and merges. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { OutcomeUnknownException, connect } from '../../../src/protocol/client/index.ts';
+import { OutcomeUnknownException, connect } from '../../../src/client/index.ts';
 import type { PortableTable } from '../../../src/index.ts';
 import { ROUNDS, sharedCluster } from './shared_cluster.ts';
 

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
-import { connect } from '../../../src/protocol/client/index.ts';
+import { connect } from '../../../src/client/index.ts';
 import type { PortableTable } from '../../../src/index.ts';
 import { dropAll } from '../../support/backends.ts';
 import { PATIENT, kill, scratchFolder, serve, start } from '../../support/processes.ts';

@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { connect } from '../../../src/protocol/client/index.ts';
+import { connect } from '../../../src/client/index.ts';
 import { HBASE_URL, dropAll } from '../../support/backends.ts';
 import { scratchFolder, serve } from '../../support/processes.ts';
 

@@ -7,7 +7,7 @@ import { defineConfig } from 'vitest/config';
 const API = [
   'test/process/client/{parity,records,retries}.test.ts',
   'test/process/migration/follower.test.ts',
-  'test/unit/protocol/client/docs.test.ts',
+  'test/unit/client/docs.test.ts',
   'test/slow/tools/migration/pull.test.ts',
 ];
 const FAULTS = ['test/interop/hbase-cluster/faults.cluster.ts'];
@@ -21,7 +21,7 @@ const PROJECTS = {
     'test/process/{client/declared_tables,client/queries,client/indexes,cli/typed_tables}.test.ts',
     'test/process/client/{record_expiry,mutate_rows}.test.ts',
     'test/process/cli/bench.test.ts',
-    'test/unit/protocol/client/copying.test.ts',
+    'test/unit/client/copying.test.ts',
     'test/unit/tools/migration/cluster_schemas.test.ts',
     'test/model/totals/totals.test.ts',
     KEYS,

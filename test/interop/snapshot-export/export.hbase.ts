@@ -10,7 +10,7 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { connect } from '../../../src/protocol/client/index.ts';
+import { connect } from '../../../src/client/index.ts';
 import { openEmbedded } from '../../../src/embedded/index.ts';
 import { MIXED_OPTIONS, snapshotMixedTable } from '../../support/mixed_table.ts';
 import { SCHEMA_CASES } from '../../support/schema_cases.ts';

@@ -223,7 +223,7 @@ describe('what changes beside cells', () => {
     const donor = await openEngine('donor', { env });
     await donor.admin.createTable({ name: 't', families: ['f'] });
     for (const row of ['a', 'n', 'z']) await donor.table('t').put(row, { 'f:q': row }, { ts: 5 });
-    const { exportTables } = await import('../../../src/tools/transfer/index.ts');
+    const { exportTables } = await import('../../../src/tools/export/index.ts');
     await exportTables(donor, env, ['t'], 'bulk', { format: 'hfile' });
     await donor.close();
     await store.admin.createTable({ name: 't', families: ['f'], SPLITS: ['m'] });

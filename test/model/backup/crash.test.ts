@@ -11,7 +11,7 @@ import {
   restoreIntoServer,
   verifyBackups,
 } from '../../../src/tools/backup/index.ts';
-import { exportTables, importTables, verifyExport } from '../../../src/tools/transfer/index.ts';
+import { exportTables, importTables, verifyExport } from '../../../src/tools/export/index.ts';
 import { openEngine } from '../../../src/core/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/core/engine/index.ts';
 import { seeded, simEnv } from '../../../src/io/index.ts';

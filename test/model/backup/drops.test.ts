@@ -11,7 +11,7 @@ import { SeededRandom } from '../../../src/io/index.ts';
 import { HFileWriter } from '../../../src/storage/hfile/index.ts';
 import { physicalMsOf } from '../../../src/storage/tso/index.ts';
 import { mergeBackups, restoreBackup, verifyBackups } from '../../../src/tools/backup/index.ts';
-import { openReadOnly } from '../../../src/tools/transfer/index.ts';
+import { openReadOnly } from '../../../src/tools/export/index.ts';
 import { TestClock } from '../../../src/testing/test_clock.ts';
 import { viewOf } from '../../support/hfile.ts';
 import { seeds } from '../../support/rounds.ts';

@@ -1,6 +1,6 @@
 /** `--indexed`: Cellar's table has an index on f:a, and may differ only as docs/indexes.md says. */
 import assert from 'node:assert/strict';
-import { declareTable, verifyIndex } from '../../../src/base/records/index.ts';
+import { declareTable, verifyIndex } from '../../../src/records/index.ts';
 import { codecs } from '../../../src/base/model/index.ts';
 import { CellarSide } from './cellar.ts';
 import { sameAnswer } from './commands.ts';

@@ -2,11 +2,11 @@
  * Fuzz targets for the readers of files. Checksums are recomputed over each input: otherwise no
  * mutation would get past them to the parser.
  */
-import { MessageFault, ResultReader } from '../../../src/tools/transfer/formats/result_message.ts';
-import { ResultEditReader } from '../../../src/tools/transfer/formats/result_edits.ts';
-import { cellsIn } from '../../../src/tools/transfer/formats/cell_block.ts';
-import { MalformedMessageException } from '../../../src/protocol/wire/index.ts';
-import { readSequenceFile } from '../../../src/tools/transfer/formats/sequence_file.ts';
+import { MessageFault, ResultReader } from '../../../src/tools/export/formats/result_message.ts';
+import { ResultEditReader } from '../../../src/tools/export/formats/result_edits.ts';
+import { cellsIn } from '../../../src/tools/export/formats/cell_block.ts';
+import { MalformedMessageException } from '../../../src/protocol/hbase/index.ts';
+import { readSequenceFile } from '../../../src/tools/export/formats/sequence_file.ts';
 import assert from 'node:assert';
 import { parse } from 'csv-parse/sync';
 import {
@@ -15,7 +15,7 @@ import {
   parseExactJson,
   readRecords,
 } from '../../../src/base/text/index.ts';
-import { readTextCells } from '../../../src/tools/transfer/formats/text_source.ts';
+import { readTextCells } from '../../../src/tools/export/formats/text_source.ts';
 import { crc32c, qualifierAtOf, timestampAt } from '../../../src/base/cell/index.ts';
 import { Codecs } from '../../../src/base/codec/index.ts';
 import {
@@ -29,13 +29,13 @@ import { describeManifest } from '../../support/describe_manifest.ts';
 import { findCurrent } from '../../../src/storage/manifest/record_file.ts';
 import { Packer, packEdit, put } from '../../../src/storage/manifest/index.ts';
 import type { Manifest } from '../../../src/storage/manifest/index.ts';
-import { toScan } from '../../../src/base/front/index.ts';
+import { toScan } from '../../../src/base/calls/index.ts';
 import { Replica, settingsOf } from '../../../src/core/engine/index.ts';
 import type { OfferedTables } from '../../../src/core/engine/install/offer.ts';
 import * as HEAD from '../../../src/core/engine/install/head.ts';
 import type { HeadReader } from '../../../src/io/index.ts';
-import { MissAccount } from '../../../src/shared/miss_accounts.ts';
-import { SecondaryTable } from '../../../src/shared/secondary_table.ts';
+import { MissAccount } from '../../../src/multiprocess/miss_accounts.ts';
+import { SecondaryTable } from '../../../src/multiprocess/secondary_table.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
 import * as wal from '../../../src/storage/wal/index.ts';
 import { readAll } from '../../support/hfile.ts';

@@ -3,9 +3,9 @@ import { codecs, declareTable, orderedKey, required } from '../../../src/index.t
 import { readIndexes } from '../../../src/base/model/index.ts';
 import { Caller } from '../../../src/core/engine/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
-import { RequestMemory } from '../../../src/protocol/budget/index.ts';
-import { decodeValues, encodeValues } from '../../../src/protocol/wire/extension/values.ts';
-import { FoldPages } from '../../../src/server/extension/fold_pages.ts';
+import { RequestMemory } from '../../../src/server/memory/index.ts';
+import { decodeValues, encodeValues } from '../../../src/protocol/cellar/values.ts';
+import { FoldPages } from '../../../src/server/cellar/fold_pages.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
 import { NOW_MS, unlessRefused, type FuzzTarget } from './target.ts';
 

@@ -4,7 +4,7 @@ import { toByteMutation, toReplacement } from '../../../src/base/mutation/index.
 import { RowSet, rangeOf } from '../../../src/core/engine/state/row_set.ts';
 import { Attempt } from '../../../src/core/engine/transact/attempt.ts';
 import { packMember, readMember } from '../../../src/core/engine/transact/group_member.ts';
-import { toTransact } from '../../../src/base/front/index.ts';
+import { toTransact } from '../../../src/base/calls/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
 import { NOW_MS, createTable, unlessRefused, type FuzzTarget } from './target.ts';
 

@@ -18,7 +18,7 @@ import {
 } from '../../../src/base/filter/index.ts';
 import { compileRegex } from '../../../src/base/filter/regex/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
-import { ProtoReader, readFilter } from '../../../src/protocol/wire/index.ts';
+import { ProtoReader, readFilter } from '../../../src/protocol/hbase/index.ts';
 import { NOW_MS, createTable, goldenFiles, unlessRefused, type FuzzTarget } from './target.ts';
 
 const FILTER_TEXTS = [

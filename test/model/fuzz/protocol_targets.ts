@@ -3,17 +3,17 @@ import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { RequestMemory } from '../../../src/protocol/budget/index.ts';
+import { RequestMemory } from '../../../src/server/memory/index.ts';
 import { SILENT } from '../../../src/core/engine/logger.ts';
 import { ServerPlace } from '../../../src/server/net/place.ts';
 import { RpcServer } from '../../../src/server/rpc/rpc_server.ts';
 import { RPC_LIMITS } from '../../../src/server/rpc/limits.ts';
 import { serve } from '../../../src/server/start/services.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
-import * as codec from '../../../src/protocol/wire/admin/codec.ts';
-import { METHODS } from '../../../src/protocol/wire/admin/schema.ts';
-import { EXTENSION_SERVICE } from '../../../src/protocol/wire/extension/index.ts';
-import * as zk from '../../../src/protocol/wire/zookeeper.ts';
+import * as codec from '../../../src/protocol/hbase/admin/codec.ts';
+import { METHODS } from '../../../src/protocol/hbase/admin/schema.ts';
+import { EXTENSION_SERVICE } from '../../../src/protocol/cellar/index.ts';
+import * as zk from '../../../src/protocol/hbase/zookeeper.ts';
 import { NOW_MS, createTable, goldenFiles, unlessRefused, type FuzzTarget } from './target.ts';
 
 /** Inputs change the store, so it is replaced after this many. */

@@ -1,12 +1,12 @@
 /** The fuzz target for Thrift's two protocols. An input is the bytes of a connection. */
 import assert from 'node:assert/strict';
-import { ApplicationError } from '../../../src/protocol/gateway/thrift/errors.ts';
+import { ApplicationError } from '../../../src/server/gateway/thrift/errors.ts';
 import {
   FORMAT_HEAD_SIZE,
   PROTOCOLS,
   RequestSplitter,
   detectFormat,
-} from '../../../src/protocol/gateway/thrift/index.ts';
+} from '../../../src/server/gateway/thrift/index.ts';
 import {
   T_BOOL,
   T_I64,
@@ -14,8 +14,8 @@ import {
   T_MAP,
   T_STRING,
   T_STRUCT,
-} from '../../../src/protocol/gateway/thrift/protocols.ts';
-import { Output } from '../../../src/protocol/gateway/thrift/transports.ts';
+} from '../../../src/server/gateway/thrift/protocols.ts';
+import { Output } from '../../../src/server/gateway/thrift/transports.ts';
 import type { FuzzTarget } from './target.ts';
 
 export const thrift: FuzzTarget = {

@@ -5,8 +5,8 @@ import {
   encodePart,
   partFormOf,
   splitKeyInPlace,
-} from '../../../src/base/model/column_types/key_parts.ts';
-import { parseDeadline } from '../../../src/base/model/column_types/deadline_cell.ts';
+} from '../../../src/base/model/saved_types/key_parts.ts';
+import { parseDeadline } from '../../../src/base/model/saved_types/deadline_cell.ts';
 import {
   Result,
   formatDuration,
@@ -16,16 +16,12 @@ import {
   withCurrentTypes,
   codecs,
 } from '../../../src/base/model/index.ts';
-import { orderedKey } from '../../../src/base/model/records/index.ts';
-import { InPlaceReader } from '../../../src/base/model/records/in_place.ts';
-import { joinUsual, splitUsual } from '../../../src/base/model/records/usual_keys.ts';
+import { orderedKey } from '../../../src/records/types/index.ts';
+import { InPlaceReader } from '../../../src/base/model/saved_types/in_place.ts';
+import { joinUsual, splitUsual } from '../../../src/records/types/usual_keys.ts';
 import { parseMembers } from '../../../src/cli/load/json_members.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
-import {
-  decodeValues,
-  encodeCall,
-  encodeValues,
-} from '../../../src/protocol/wire/extension/values.ts';
+import { decodeValues, encodeCall, encodeValues } from '../../../src/protocol/cellar/values.ts';
 import { NOW_MS, createTable, unlessRefused, type FuzzTarget } from './target.ts';
 
 class Options {

@@ -1,12 +1,12 @@
 /** The fuzz target for the packed writes of `connect()`: their reader, and the engine behind it. */
 import assert from 'node:assert/strict';
-import { toRequest, WriteRequest } from '../../../src/base/front/index.ts';
-import type { BatchRequest } from '../../../src/base/front/index.ts';
+import { toRequest, WriteRequest } from '../../../src/base/calls/index.ts';
+import type { BatchRequest } from '../../../src/base/calls/index.ts';
 import type { Operation } from '../../../src/base/model/index.ts';
 import { PackedWriter, erasingTtl, toByteMutation } from '../../../src/base/mutation/index.ts';
 import { Caller } from '../../../src/core/engine/index.ts';
 import { StoreException, isError } from '../../../src/io/index.ts';
-import { OperationReader, packOperation } from '../../../src/protocol/wire/extension/index.ts';
+import { OperationReader, packOperation } from '../../../src/protocol/cellar/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
 import { NOW_MS, createTable, unlessRefused, type FuzzTarget } from './target.ts';
 

@@ -3,7 +3,7 @@
  * of the next step, and begin between its scan and its commit. The store dies at such times too.
  */
 import assert from 'node:assert/strict';
-import { verifyIndex } from '../../../src/base/records/index.ts';
+import { verifyIndex } from '../../../src/records/index.ts';
 import { Choices } from '../programs/choices.ts';
 import { TestMachine, codecs, declareTable, readIndexes, resumeOrRebuild } from './library.ts';
 import { DUPLICATE, codeOf } from './program.ts';

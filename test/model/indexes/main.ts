@@ -41,7 +41,14 @@ async function runSeeds(way: Way): Promise<boolean> {
   const urlOf = (file: string) => pathToFileURL(path.resolve('dist', file)).href;
   // As library.ts. The bundle does not export the functions of the commands.
   const library = {};
-  for (const folder of ['base/records', 'tools/migration', 'base/model', 'testing', '.'])
+  for (const folder of [
+    'records',
+    'records/types',
+    'tools/migration',
+    'base/model',
+    'testing',
+    '.',
+  ])
     Object.assign(library, await import(urlOf(`${folder}/index.js`)));
   const holder = holderProcess(urlOf('bundle/library.js'), HOLDER_FLAGS);
   const runner = new IndexRunner(way, library, holder, values.expiry);

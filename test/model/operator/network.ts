@@ -1,7 +1,7 @@
 /** A Cellar server that speaks HBase's RPC over sockets in virtual time, so that a seed replays. */
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
-import { RequestMemory } from '../../../src/protocol/budget/index.ts';
+import { RequestMemory } from '../../../src/server/memory/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
 import { AllowedPaths } from '../../../src/server/access/allowed_paths.ts';

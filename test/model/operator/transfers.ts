@@ -1,6 +1,6 @@
 /** Forks, exports and imports. */
 import { EXPORT_MARKER } from '../../../src/storage/manifest/index.ts';
-import { verifyExport } from '../../../src/tools/transfer/index.ts';
+import { verifyExport } from '../../../src/tools/export/index.ts';
 import { filtered, overlaid, type Content } from './content.ts';
 import { check, isPlain, STORES, type Draw, type World } from './world.ts';
 

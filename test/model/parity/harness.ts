@@ -9,7 +9,7 @@ import { vi } from 'vitest';
 import { toStringBinary } from '../../../src/base/cell/index.ts';
 import { ttlOfTags } from '../../../src/base/mutation/index.ts';
 import { startServer } from '../../../src/server/index.ts';
-import { ThriftClient } from '../../unit/protocol/gateway/thrift/client.ts';
+import { ThriftClient } from '../../unit/server/gateway/thrift/client.ts';
 import { served } from '../../unit/server/rpc/served.ts';
 
 /** Far ahead of the clock. */

@@ -1,7 +1,7 @@
 /** The path through the REST gateway's resources, with JSON bodies. */
-import { RequestMemory } from '../../../src/protocol/budget/index.ts';
-import { GATEWAY_LIMITS } from '../../../src/protocol/gateway/index.ts';
-import { RestGateway } from '../../../src/protocol/gateway/rest/index.ts';
+import { RequestMemory } from '../../../src/server/memory/index.ts';
+import { GATEWAY_LIMITS } from '../../../src/server/gateway/index.ts';
+import { RestGateway } from '../../../src/server/gateway/rest/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { splitColumn, toValueBytes } from '../../../src/base/model/index.ts';
 import { cellText, kindOf, optionsOf } from './harness.ts';

@@ -2,7 +2,7 @@
 import { INDEX_MUTANTS } from '../indexes/mutants.mjs';
 import { OPERATOR_MUTANTS } from '../operator/mutants.mjs';
 import { CONDITION_MUTANTS } from '../region/conditions/mutants.mjs';
-import { TXN_MUTANTS } from '../txn/mutants.mjs';
+import { TXN_MUTANTS } from '../two_phase/mutants.mjs';
 import { MUTANTS as ENGINE_MUTANTS } from './mutants.mjs';
 
 export const MUTANTS = [

@@ -13,7 +13,7 @@ import { MUTANTS } from './all_mutants.mjs';
 import { failedCheck } from './verdict.mjs';
 
 const MAINS = {
-  transactions: 'test/model/txn/mutant_main.js',
+  transactions: 'test/model/two_phase/mutant_main.js',
   indexes: 'test/model/indexes/mutant_main.js',
   prepares: 'test/model/indexes/mutant_main.js',
   batches: 'test/model/indexes/mutant_main.js',

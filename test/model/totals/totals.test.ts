@@ -5,11 +5,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ConnectionException, codecs, declareTable, openReadOnly } from '../../../src/index.ts';
-import { Fold } from '../../../src/base/model/records/fold.ts';
+import { Fold } from '../../../src/records/types/fold.ts';
 import { EmbeddedScanner } from '../../../src/core/engine/api/scanner.ts';
 import { KeyProbe, KeySpan } from '../../../src/core/engine/read/key_span.ts';
 import { seeded, type SeededRandom } from '../../../src/io/index.ts';
-import { FoldPages } from '../../../src/server/extension/fold_pages.ts';
+import { FoldPages } from '../../../src/server/cellar/fold_pages.ts';
 import { BACKENDS, dropAll, uniqueName } from '../../support/backends.ts';
 import { unpackIndexes } from '../../support/old_indexes.ts';
 import { seeds } from '../../support/rounds.ts';

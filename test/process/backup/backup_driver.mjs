@@ -7,7 +7,7 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { gunzipSync } from 'node:zlib';
 import { fromStringBinary, open } from '../../../dist/index.js';
-import { importTables } from '../../../dist/tools/transfer/index.js';
+import { importTables } from '../../../dist/tools/export/index.js';
 import { realEnv } from '../../../dist/index.js';
 import { Model } from './backup_model.mjs';
 

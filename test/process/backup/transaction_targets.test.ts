@@ -1,8 +1,8 @@
 /** Where prepared transactions of backups come back to: new folders, stores at work, forks; renamed, in part, broken off. */
 import { describe, expect, test } from 'vitest';
 import { listBackups, restoreBackup, summaryOf } from '../../../src/tools/backup/index.ts';
-import { forkStore } from '../../../src/tools/transfer/index.ts';
-import { BackupException } from '../../../src/tools/backup/common/errors.ts';
+import { forkStore } from '../../../src/tools/export/index.ts';
+import { BackupException } from '../../../src/tools/common/errors.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
 import { RowLockedByTransaction } from '../../../src/base/model/index.ts';
 import { codeOf, contentOf } from '../../support/transactions.ts';

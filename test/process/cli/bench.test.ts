@@ -8,7 +8,7 @@ import { readIndexes } from '../../../src/base/model/index.ts';
 import { Driver } from '../../../src/cli/bench/driver.ts';
 import { WORKLOADS } from '../../../src/cli/bench/workloads.ts';
 import { openEmbedded } from '../../../src/embedded/index.ts';
-import { connect } from '../../../src/protocol/client/index.ts';
+import { connect } from '../../../src/client/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { HBASE_URL } from '../../support/backends.ts';
 import { CliHarness, words } from '../../support/cli.ts';

@@ -1,11 +1,11 @@
 /** Maintenance on the real disk: by the command, and on each kind of connection. */
 import { expect, onTestFinished, test } from 'vitest';
-import { connect } from '../../../src/protocol/client/index.ts';
-import type { ServerConnection } from '../../../src/protocol/client/index.ts';
+import { connect } from '../../../src/client/index.ts';
+import type { ServerConnection } from '../../../src/client/index.ts';
 import { openEmbedded } from '../../../src/embedded/index.ts';
 import { realEnv } from '../../../src/io/index.ts';
 import type { Admin } from '../../../src/base/model/index.ts';
-import { openShared } from '../../../src/shared/index.ts';
+import { openShared } from '../../../src/multiprocess/index.ts';
 import { TestClock } from '../../../src/testing/index.ts';
 import { cellar, scratchFolder, serverWithTable } from '../../support/security.ts';
 

@@ -1,6 +1,6 @@
 /** One table of commands that print the same on a folder, on a server and on Apache HBase. */
 import { describe, expect, test } from 'vitest';
-import { connect } from '../../../src/protocol/client/index.ts';
+import { connect } from '../../../src/client/index.ts';
 import { HBASE_URL } from '../../support/backends.ts';
 import { masked } from '../../support/cli.ts';
 import { TARGETS, onFolder, onHBase } from '../../support/cli_targets.ts';

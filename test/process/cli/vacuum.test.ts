@@ -1,8 +1,8 @@
 /** Vacuum on the real disk: by the command, through `connect()`, and with access control. */
 import { readFileSync, readdirSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { connect } from '../../../src/protocol/client/index.ts';
-import type { ServerConnection } from '../../../src/protocol/client/index.ts';
+import { connect } from '../../../src/client/index.ts';
+import type { ServerConnection } from '../../../src/client/index.ts';
 import { openEmbedded } from '../../../src/embedded/index.ts';
 import { cellar, scratchFolder, serverWithTable } from '../../support/security.ts';
 

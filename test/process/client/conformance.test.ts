@@ -1,6 +1,6 @@
 /** One suite for every backend of the portable API. The embedded store is the model for reads. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { BufferedWriter } from '../../../src/protocol/client/index.ts';
+import { BufferedWriter } from '../../../src/client/index.ts';
 import { open } from '../../../src/index.ts';
 import type {
   FilterInput,

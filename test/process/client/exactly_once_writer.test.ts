@@ -7,12 +7,9 @@ import { describe, expect, test } from 'vitest';
 import {
   ExactlyOnceException,
   ExactlyOnceWriter,
-} from '../../../src/protocol/client/exactly_once_writer.ts';
-import type {
-  Committable,
-  ExactlyOnceOptions,
-} from '../../../src/protocol/client/exactly_once_writer.ts';
-import { NoAnswerException } from '../../../src/protocol/client/txn/index.ts';
+} from '../../../src/client/exactly_once_writer.ts';
+import type { Committable, ExactlyOnceOptions } from '../../../src/client/exactly_once_writer.ts';
+import { NoAnswerException } from '../../../src/client/http/index.ts';
 import { StoreException, seeded, simEnv } from '../../../src/io/index.ts';
 import type { SeededRandom, SimEnv } from '../../../src/io/index.ts';
 import { TransactionException } from '../../../src/base/model/index.ts';

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import net from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { maintaining, verifyIndex } from '../../../src/base/records/index.ts';
+import { maintaining, verifyIndex } from '../../../src/records/index.ts';
 import { codecs, connect, declareTable, required, startServer } from '../../../src/index.ts';
 import { seeded } from '../../../src/io/index.ts';
 import { cancelPush, pullTables, pushStore } from '../../../src/tools/migration/index.ts';

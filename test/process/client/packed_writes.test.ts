@@ -2,13 +2,13 @@
 import { Socket } from 'node:net';
 import { inspect } from 'node:util';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { WriteRequest, toReplace, toRequest, toWrite } from '../../../src/base/front/index.ts';
-import type { BatchRequest } from '../../../src/base/front/index.ts';
+import { WriteRequest, toReplace, toRequest, toWrite } from '../../../src/base/calls/index.ts';
+import type { BatchRequest } from '../../../src/base/calls/index.ts';
 import { PackedWriter } from '../../../src/base/mutation/index.ts';
 import { Caller } from '../../../src/core/engine/index.ts';
 import { connect, openShared, startServer } from '../../../src/index.ts';
-import { Link } from '../../../src/protocol/client/cellar/link.ts';
-import { GROUP_WRITES_MAX, packOperation } from '../../../src/protocol/wire/extension/index.ts';
+import { Link } from '../../../src/client/cellar/link.ts';
+import { GROUP_WRITES_MAX, packOperation } from '../../../src/protocol/cellar/index.ts';
 import { scratchFolder } from '../../support/processes.ts';
 import { proxiedServer } from '../../support/proxy.ts';
 

@@ -1,11 +1,11 @@
 /** Repeated and reordered calls, over HBase's protocol: on Apache HBase if CELLAR_HBASE is set. */
 import { describe, expect, test, vi } from 'vitest';
-import { ConnectionException } from '../../../src/protocol/client/errors.ts';
-import { connect } from '../../../src/protocol/client/index.ts';
-import { Unanswered } from '../../../src/protocol/client/rpc/channel.ts';
-import { Operation } from '../../../src/protocol/client/rpc/session.ts';
+import { ConnectionException } from '../../../src/client/errors.ts';
+import { connect } from '../../../src/client/index.ts';
+import { Unanswered } from '../../../src/client/rpc/channel.ts';
+import { Operation } from '../../../src/client/rpc/session.ts';
 import { DoNotRetryIOException, RegionTooBusyException } from '../../../src/base/model/index.ts';
-import { Fields } from '../../../src/protocol/wire/index.ts';
+import { Fields } from '../../../src/protocol/hbase/index.ts';
 import { HBASE_URL } from '../../support/backends.ts';
 import { TIMEOUT, dump, sides } from '../../support/migration.ts';
 import { proxiedServer } from '../../support/proxy.ts';

@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, connect, declareTable, orderedKey, required } from '../../../src/index.ts';
-import { Operation } from '../../../src/protocol/client/rpc/session.ts';
-import { ClientSession } from '../../../src/server/extension/session.ts';
-import { DrivenTransaction } from '../../../src/server/extension/transact.ts';
+import { Operation } from '../../../src/client/rpc/session.ts';
+import { ClientSession } from '../../../src/server/cellar/session.ts';
+import { DrivenTransaction } from '../../../src/server/cellar/transact.ts';
 import { BACKENDS } from '../../support/backends.ts';
 import { proxiedServer } from '../../support/proxy.ts';
 

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect, open, startServer } from '../../../src/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { Operation } from '../../../src/protocol/client/rpc/session.ts';
+import { Operation } from '../../../src/client/rpc/session.ts';
 import { FrameOutput } from '../../../src/server/rpc/frame_output.ts';
 
 const MIB = 1024 * 1024;

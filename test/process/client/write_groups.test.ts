@@ -5,7 +5,7 @@ import { SnapshotTooOld } from '../../../src/base/model/index.ts';
 import { EmbeddedTable } from '../../../src/core/engine/api/table.ts';
 import { TransactMemory } from '../../../src/core/engine/transact/memory.ts';
 import { seeded } from '../../../src/io/index.ts';
-import { ClientSession } from '../../../src/server/extension/session.ts';
+import { ClientSession } from '../../../src/server/cellar/session.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
 import { scratchFolder } from '../../support/processes.ts';
 import { proxiedServer } from '../../support/proxy.ts';

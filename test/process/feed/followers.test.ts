@@ -3,8 +3,8 @@ import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { IllegalArgumentException, connect, startServer } from '../../../src/index.ts';
-import { Operation } from '../../../src/protocol/client/rpc/session.ts';
-import { ClientSession } from '../../../src/server/extension/session.ts';
+import { Operation } from '../../../src/client/rpc/session.ts';
+import { ClientSession } from '../../../src/server/cellar/session.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
 import { WAYS, outcomeOf, reach } from '../../support/ways.ts';
 

@@ -1,10 +1,10 @@
 /** Which edits a follower applies, and how it reports those that it cannot. */
 import { describe, expect, test, vi } from 'vitest';
-import { connect, encodeCellBlock } from '../../../src/protocol/client/index.ts';
+import { connect, encodeCellBlock } from '../../../src/client/index.ts';
 import { saveFollowedCopy, saveFollowing } from '../../../src/tools/migration/following.ts';
 import { pullStatus, pullTables, unfollow } from '../../../src/tools/migration/index.ts';
 import { startServer } from '../../../src/server/index.ts';
-import { MessageWriter } from '../../../src/protocol/wire/index.ts';
+import { MessageWriter } from '../../../src/protocol/hbase/index.ts';
 import { HBASE_URL } from '../../support/backends.ts';
 import { TIMEOUT, dump, sides } from '../../support/migration.ts';
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { codecs, connect, declareTable, mapOf, open, startServer } from '../../../src/index.ts';
-import { dropIndex } from '../../../src/base/records/index.ts';
+import { dropIndex } from '../../../src/records/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { pullTables, pushStore } from '../../../src/tools/migration/index.ts';
 import { changeOf } from '../../../src/base/model/descriptors/changes.ts';

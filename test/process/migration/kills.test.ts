@@ -1,6 +1,6 @@
 /** A push under a writer, while its command, its store's server and the receiving server are killed. */
 import { expect, test, vi } from 'vitest';
-import { connect } from '../../../src/protocol/client/index.ts';
+import { connect } from '../../../src/client/index.ts';
 import { HBASE_URL, dropAll } from '../../support/backends.ts';
 import { PATIENT, kill, scratchFolder, serve, start } from '../../support/processes.ts';
 import { dump, fill, mixedWrite, uniqueName } from '../../support/migration.ts';

@@ -11,8 +11,8 @@ import {
 import { readPushState, savePushState } from '../../../src/tools/migration/push_state.ts';
 import { DoNotRetryIOException } from '../../../src/base/model/index.ts';
 import type { PortableConnection } from '../../../src/base/model/index.ts';
-import { HBaseAdmin } from '../../../src/protocol/client/cluster/admin.ts';
-import { HBaseTable } from '../../../src/protocol/client/cluster/table.ts';
+import { HBaseAdmin } from '../../../src/client/hbase/admin.ts';
+import { HBaseTable } from '../../../src/client/hbase/table.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { TIMEOUT, dump, fill, sides } from '../../support/migration.ts';
 

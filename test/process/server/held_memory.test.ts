@@ -1,16 +1,16 @@
 /** Read-ahead, streams and the actions of batches count in a budget, and are released on every path. */
 import { connect as dial } from 'node:net';
 import { describe, expect, test, vi } from 'vitest';
-import { RequestMemory } from '../../../src/protocol/budget/index.ts';
+import { RequestMemory } from '../../../src/server/memory/index.ts';
 import { ReadAheadBudget } from '../../../src/storage/hfile/read_ahead.ts';
 import { connect, open } from '../../../src/index.ts';
 import { simEnv } from '../../../src/io/index.ts';
-import { BatchMemory } from '../../../src/server/extension/batch_memory.ts';
+import { BatchMemory } from '../../../src/server/cellar/batch_memory.ts';
 import { BodyDeadlines } from '../../../src/server/http/deadlines.ts';
 import { startServerWithin } from '../../../src/server/index.ts';
 import { CALL_OVERHEAD_BYTES } from '../../../src/server/rpc/budget.ts';
 import { scratchFolder } from '../../support/processes.ts';
-import { ThriftClient } from '../../unit/protocol/gateway/thrift/client.ts';
+import { ThriftClient } from '../../unit/server/gateway/thrift/client.ts';
 import { FrameClient } from '../../unit/server/rpc/frame_client.ts';
 import { nextScan, openScan, scanAnswer } from '../../unit/server/rpc/messages.ts';
 

@@ -1,9 +1,9 @@
 /** A row that waits for the clock uses up no limit of its connection. TSOs show what came first. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect, open, startServer } from '../../../src/index.ts';
-import { BINARY, send } from '../../unit/protocol/gateway/rest/support.ts';
-import { ThriftClient } from '../../unit/protocol/gateway/thrift/client.ts';
-import { put } from '../../unit/protocol/gateway/thrift/support.ts';
+import { BINARY, send } from '../../unit/server/gateway/rest/support.ts';
+import { ThriftClient } from '../../unit/server/gateway/thrift/client.ts';
+import { put } from '../../unit/server/gateway/thrift/support.ts';
 import { WAYS, reach } from '../../support/ways.ts';
 
 const ONE = { 'f:n': 1 };

@@ -4,12 +4,12 @@ import { createConnection } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect, open } from '../../../src/index.ts';
 import { Caller } from '../../../src/core/engine/index.ts';
-import { Pool, RequestMemory } from '../../../src/protocol/budget/request_memory.ts';
-import { ClientSession } from '../../../src/server/extension/session.ts';
+import { Pool, RequestMemory } from '../../../src/server/memory/request_memory.ts';
+import { ClientSession } from '../../../src/server/cellar/session.ts';
 import { startServerWithin } from '../../../src/server/index.ts';
 import { start } from '../../support/processes.ts';
-import { send } from '../../unit/protocol/gateway/rest/support.ts';
-import { ThriftClient } from '../../unit/protocol/gateway/thrift/client.ts';
+import { send } from '../../unit/server/gateway/rest/support.ts';
+import { ThriftClient } from '../../unit/server/gateway/thrift/client.ts';
 
 const MIB = 1024 * 1024;
 const KEYS = Array.from({ length: 40 }, (_, i) => `r${10 + i}`);

@@ -3,10 +3,10 @@ import { randomBytes } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, connect, declareTable, open } from '../../../src/index.ts';
 import type { Operation, OperationOutcome, Result, Table } from '../../../src/index.ts';
-import { Claim } from '../../../src/protocol/budget/read_memory.ts';
-import { Pool, RequestMemory } from '../../../src/protocol/budget/request_memory.ts';
-import { BatchMemory } from '../../../src/server/extension/batch_memory.ts';
-import { CallMemory } from '../../../src/server/extension/call_memory.ts';
+import { Claim } from '../../../src/server/memory/read_memory.ts';
+import { Pool, RequestMemory } from '../../../src/server/memory/request_memory.ts';
+import { BatchMemory } from '../../../src/server/cellar/batch_memory.ts';
+import { CallMemory } from '../../../src/server/cellar/call_memory.ts';
 import { startServerWithin } from '../../../src/server/index.ts';
 import { scratchFolder } from '../../support/processes.ts';
 

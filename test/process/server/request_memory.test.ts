@@ -1,14 +1,14 @@
 /** One ceiling over the requests of all protocols, seen by their clients. */
 import { connect as dial } from 'node:net';
 import { expect, test, vi } from 'vitest';
-import { RequestMemory } from '../../../src/protocol/budget/index.ts';
+import { RequestMemory } from '../../../src/server/memory/index.ts';
 import { connect } from '../../../src/index.ts';
 import { type Timers, realEnv } from '../../../src/io/index.ts';
 import { startServer, startServerWithin } from '../../../src/server/index.ts';
 import type { ServerOptions } from '../../../src/server/index.ts';
-import { BINARY, base64, send } from '../../unit/protocol/gateway/rest/support.ts';
-import { ThriftClient } from '../../unit/protocol/gateway/thrift/client.ts';
-import { put } from '../../unit/protocol/gateway/thrift/support.ts';
+import { BINARY, base64, send } from '../../unit/server/gateway/rest/support.ts';
+import { ThriftClient } from '../../unit/server/gateway/thrift/client.ts';
+import { put } from '../../unit/server/gateway/thrift/support.ts';
 import { FrameClient } from '../../unit/server/rpc/frame_client.ts';
 import { PUT, mutateRequest } from '../../unit/server/rpc/messages.ts';
 import { outcomeOf } from '../../unit/server/rpc/served.ts';

@@ -11,7 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { connect } from '../../../src/protocol/client/index.ts';
+import { connect } from '../../../src/client/index.ts';
 import { startServer } from '../../../src/index.ts';
 import type { RunningServer } from '../../../src/index.ts';
 import { HBASE_URL, dropAll, uniqueName } from '../../support/backends.ts';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { openEmbedded } from '../../../src/embedded/index.ts';
 import { hiddenName } from '../../../src/core/engine/index.ts';
 import { Manifest, ONLY, put, remove } from '../../../src/storage/manifest/index.ts';
-import { LEDGER_TABLE } from '../../../src/core/txn/index.ts';
+import { LEDGER_TABLE } from '../../../src/core/two_phase/index.ts';
 import { runCli } from '../../../src/cli/run.ts';
 import { cliLogger, openFolder } from '../../../src/cli/server/store.ts';
 import { memoryEnv, simEnv } from '../../../src/io/index.ts';

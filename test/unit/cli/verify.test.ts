@@ -1,7 +1,7 @@
 /** `cellar verify` of a series of exports, and of a folder that holds an export and backups. */
 import { expect, test } from 'vitest';
 import { MemoryBuckets } from '../../../src/io/index.ts';
-import { readExportManifest } from '../../../src/tools/transfer/index.ts';
+import { readExportManifest } from '../../../src/tools/export/index.ts';
 import { openEngine } from '../../../src/core/engine/index.ts';
 import { CliHarness, words } from '../../support/cli.ts';
 

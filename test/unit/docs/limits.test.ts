@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { settingsOf } from '../../../src/core/engine/options.ts';
-import { GATEWAY_LIMITS } from '../../../src/protocol/gateway/limits.ts';
+import { GATEWAY_LIMITS } from '../../../src/server/gateway/limits.ts';
 import { HTTP_LIMITS } from '../../../src/server/http/limits.ts';
 import { RPC_LIMITS } from '../../../src/server/rpc/limits.ts';
-import { TRANSACTION_KNOB_DEFAULTS } from '../../../src/core/txn/knobs.ts';
+import { TRANSACTION_KNOB_DEFAULTS } from '../../../src/core/two_phase/knobs.ts';
 
 /** The constant of each limit that has no setting, as `file#name`. */
 const CONSTANTS: Readonly<Record<string, string>> = {
@@ -25,10 +25,10 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'Flushed memstores that open scanners hold': 'core/engine/read/open_scans.ts#SUSPEND_SHARE',
   'Scanners that keep their cursors': 'core/engine/read/open_scans.ts#SCANS_ACTIVE_MAX',
   'Scanners idle inside a row': 'core/engine/read/open_scans.ts#SCANS_IN_ROW_MAX',
-  'Groups of one `aggregate`': 'base/model/records/groups.ts#GROUPS_BYTES_MAX',
-  'Names in one option of `aggregate`': 'base/model/records/fold_spec.ts#LIST_LENGTH_MAX',
+  'Groups of one `aggregate`': 'records/types/groups.ts#GROUPS_BYTES_MAX',
+  'Names in one option of `aggregate`': 'records/types/fold_spec.ts#LIST_LENGTH_MAX',
   'Depth of nested filters': 'base/filter/build.ts#DEPTH_MAX',
-  'Items in the lists of a filter over RPC': 'protocol/wire/filter_message.ts#ITEMS_MAX',
+  'Items in the lists of a filter over RPC': 'protocol/hbase/filter_message.ts#ITEMS_MAX',
   'Instructions of a regular expression': 'base/filter/regex/compiler.ts#PROGRAM_LENGTH_MAX',
   "Steps of a filter's regular expressions on one cell":
     'base/filter/regex/limits.ts#REGEX_STEPS_MAX',
@@ -39,26 +39,27 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'Backtracking stack, entries of 8 bytes': 'base/filter/regex/limits.ts#REGEX_STACK_MAX',
   'Reads and writes of all running `transact` calls':
     'core/engine/transact/memory.ts#TRANSACT_BYTES_MIN',
-  'Attempts of a `transact` call': 'base/front/transact_options.ts#ATTEMPTS_MAX',
+  'Attempts of a `transact` call': 'base/calls/transact_options.ts#ATTEMPTS_MAX',
   'The turn of a transaction that has conflicted': 'core/engine/commit/turns.ts#TURN_LEASE_MS_MAX',
-  'One snapshot transaction': 'core/txn/incoming_load.ts#SNAPSHOT_BYTES_MAX',
-  'Loads of one transaction': 'core/txn/incoming_load.ts#LOADS_MAX',
-  'All small and snapshot transactions in memory': 'core/txn/incoming_load.ts#RESIDENT_BYTES_MIN',
+  'One snapshot transaction': 'core/two_phase/incoming_load.ts#SNAPSHOT_BYTES_MAX',
+  'Loads of one transaction': 'core/two_phase/incoming_load.ts#LOADS_MAX',
+  'All small and snapshot transactions in memory':
+    'core/two_phase/incoming_load.ts#RESIDENT_BYTES_MIN',
   'Rows that a `MIN_DELTA` change feed holds': 'core/feed/min_delta.ts#HELD_BYTES_MAX',
   'A line of a file': 'base/text/encoding.ts#LINE_LENGTH_MAX',
   'A record with line ends in quotes': 'base/text/records.ts#RECORD_LENGTH_MAX',
   'Standard input or a pipe that is checked first': 'cli/load/source.ts#KEPT_BYTES_MAX',
   'Records among which the header is looked for': 'cli/load/header_row.ts#PREAMBLE_MAX',
   'Request memory of all protocols together':
-    'protocol/budget/request_memory.ts#REQUEST_MEMORY_BYTES',
+    'server/memory/request_memory.ts#REQUEST_MEMORY_BYTES',
   'Actions of one batch': 'server/rpc/client_service/batch_room.ts#ACTIONS_MAX',
   'Actions of a batch in one turn of the event loop': 'server/rpc/turns.ts#ACTIONS_PER_TURN',
   'Large and pipelined requests in one turn of the event loop': 'server/rpc/budget.ts#TURN_MS',
-  'Rows of one `getMany`': 'server/extension/get_many.ts#GET_MANY_BYTES_MAX',
+  'Rows of one `getMany`': 'server/cellar/get_many.ts#GET_MANY_BYTES_MAX',
   'RPC scanners that keep a page buffer and cursors between calls':
     'server/rpc/client_service/scanners.ts#WARM_SCANNERS_MAX',
   'Least time for which an idle scanner keeps its buffer and cursors':
-    'protocol/budget/lease_table.ts#SWEEP_MS',
+    'server/memory/lease_table.ts#SWEEP_MS',
   'Finished procedures': 'server/master/procedures.ts#KEPT_MAX',
   'Table, region and namespace locks': 'server/master/locks.ts#LOCKS_MAX',
   'Body of a put or delete': 'server/http/routes.ts#WRITE_BYTES_MAX',
@@ -72,12 +73,12 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'Partial packets of all connections': 'server/zookeeper/zookeeper_server.ts#INPUT_BYTES_MAX',
   'Connections that have sent nothing': 'server/net/listener.ts#SILENT_MAX',
   'TLS handshakes of a listener': 'server/net/listener.ts#HANDSHAKES_MAX',
-  'Elements in one Thrift request': 'protocol/gateway/thrift/transports.ts#REQUEST_ITEMS_MAX',
+  'Elements in one Thrift request': 'server/gateway/thrift/transports.ts#REQUEST_ITEMS_MAX',
   'Requests above 64 KiB that are decoded or running':
     'server/gateway/run_queue.ts#RUNNING_BYTES_MAX',
   'Rows and cells of a Thrift batch in one turn of the event loop':
-    'protocol/gateway/thrift/operations.ts#PART_ITEMS_MAX',
-  'Values in one REST body': 'protocol/gateway/rest/formats/messages.ts#VALUES_MAX',
+    'server/gateway/thrift/operations.ts#PART_ITEMS_MAX',
+  'Values in one REST body': 'server/gateway/rest/formats/messages.ts#VALUES_MAX',
 };
 
 const UNITS: Readonly<Record<string, number>> = {

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
-import { OPTION_RULES } from '../../../src/base/front/index.ts';
+import { OPTION_RULES } from '../../../src/base/calls/index.ts';
 import { MISTAKES } from '../../../src/base/model/index.ts';
 import { connect, open, openShared } from '../../../src/index.ts';
 import { serverFixture } from '../../../src/testing/index.ts';

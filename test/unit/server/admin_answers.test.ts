@@ -10,7 +10,7 @@ import {
   decodeTableName,
   encodeRegionSpecifier,
   encodeTableName,
-} from '../../../src/protocol/wire/index.ts';
+} from '../../../src/protocol/hbase/index.ts';
 import { FrameClient } from './rpc/frame_client.ts';
 import { outcomeOf } from './rpc/served.ts';
 

@@ -6,8 +6,8 @@ import {
   MessageWriter,
   encodeTable,
   encodeTableName,
-} from '../../../src/protocol/wire/index.ts';
-import { decodeTable, encodeRegionSpecifier } from '../../../src/protocol/wire/index.ts';
+} from '../../../src/protocol/hbase/index.ts';
+import { decodeTable, encodeRegionSpecifier } from '../../../src/protocol/hbase/index.ts';
 import { FrameClient } from './rpc/frame_client.ts';
 import { outcomeOf } from './rpc/served.ts';
 

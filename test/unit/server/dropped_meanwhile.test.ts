@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { scanMeta } from '../../../src/cli/shell/meta_table.ts';
 import { connect } from '../../../src/index.ts';
-import { served } from '../protocol/gateway/thrift/support.ts';
+import { served } from './gateway/thrift/support.ts';
 
 /** Creates the table `a`, and drops it just before the next call of `method` returns. */
 async function dropDuring(admin, method) {

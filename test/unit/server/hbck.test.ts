@@ -10,7 +10,7 @@ import {
   encodeServerName,
   encodeTableName,
   encodeTableState,
-} from '../../../src/protocol/wire/index.ts';
+} from '../../../src/protocol/hbase/index.ts';
 import { FrameClient, RemoteError } from './rpc/frame_client.ts';
 
 let server: RunningServer;

@@ -15,7 +15,7 @@ import {
   encodeRegionSpecifier,
   encodeTable,
   encodeTableName,
-} from '../../../src/protocol/wire/index.ts';
+} from '../../../src/protocol/hbase/index.ts';
 import { FrameClient, RemoteError } from './rpc/frame_client.ts';
 
 let server: RunningServer;

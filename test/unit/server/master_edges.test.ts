@@ -4,7 +4,7 @@ import { openEmbedded } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import type { RunningServer } from '../../../src/server/index.ts';
-import { decodeRequest } from '../../../src/protocol/wire/admin/codec.ts';
+import { decodeRequest } from '../../../src/protocol/hbase/admin/codec.ts';
 import {
   Fields,
   MessageWriter,
@@ -12,7 +12,7 @@ import {
   encodeRegionSpecifier,
   encodeTable,
   encodeTableName,
-} from '../../../src/protocol/wire/index.ts';
+} from '../../../src/protocol/hbase/index.ts';
 import { hold } from '../../support/races.ts';
 import { FrameClient } from './rpc/frame_client.ts';
 import { outcomeOf } from './rpc/served.ts';

@@ -1,8 +1,8 @@
 /** Stops and starts of a server whose store stays open, and the folders that stand in for HDFS. */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { RequestMemory } from '../../../src/protocol/budget/index.ts';
-import { connect } from '../../../src/protocol/client/index.ts';
+import { RequestMemory } from '../../../src/server/memory/index.ts';
+import { connect } from '../../../src/client/index.ts';
 import { openEmbedded, realEnv } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { MovableStore, RestartableServer } from '../../../src/server/index.ts';

@@ -1,6 +1,6 @@
 /** hbase:storefiles, read with HBase's own protocol. */
 import { expect, onTestFinished, test } from 'vitest';
-import { connect } from '../../../src/protocol/client/index.ts';
+import { connect } from '../../../src/client/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 
 test('a client scans the store files, and sees flushes, compactions and drops', async () => {

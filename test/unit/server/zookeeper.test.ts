@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { RequestMemory } from '../../../src/protocol/budget/index.ts';
+import { RequestMemory } from '../../../src/server/memory/index.ts';
 import { SILENT } from '../../../src/core/engine/logger.ts';
 import { realEnv } from '../../../src/io/index.ts';
 import { startServer } from '../../../src/server/index.ts';
@@ -14,7 +14,7 @@ import {
   ZooKeeperServer,
 } from '../../../src/server/zookeeper/zookeeper_server.ts';
 import { PACKET_BYTES_MAX } from '../../../src/server/zookeeper/zookeeper_session.ts';
-import { Fields, JuteWriter, decodeServerName } from '../../../src/protocol/wire/index.ts';
+import { Fields, JuteWriter, decodeServerName } from '../../../src/protocol/hbase/index.ts';
 import { FrameClient } from './rpc/frame_client.ts';
 
 let server: RunningServer;

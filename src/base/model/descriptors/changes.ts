@@ -1,6 +1,10 @@
 /** Converts whole descriptors, as HBase's protocols carry them, to the specs that `Admin` takes. */
-import { TYPES_ATTRIBUTE, familyOfName, isNameOf } from '../column_types/attribute.ts';
-import { INDEX_ATTRIBUTE, readIndexes, recordFamiliesOf } from '../indexes/definition.ts';
+import { TYPES_ATTRIBUTE, familyOfName, isNameOf } from '../saved_types/attribute.ts';
+import {
+  INDEX_ATTRIBUTE,
+  readIndexes,
+  recordFamiliesOf,
+} from '../saved_types/indexes/definition.ts';
 import { FAMILY_ATTRIBUTES } from './attributes.ts';
 import { familySettings } from './family_settings.ts';
 import type { FamilySchema, FamilySpec, TableSchema, TableSpec } from './schema.ts';

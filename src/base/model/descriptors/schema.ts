@@ -2,7 +2,7 @@
  * Table and family descriptors. Attributes keep HBase's names and text values, so that a descriptor
  * is returned as it was given.
  */
-import type { IndexState } from '../indexes/definition.ts';
+import type { IndexState } from '../saved_types/indexes/definition.ts';
 
 /** The stored description of a column family. Attributes have HBase's names and text values. */
 export interface FamilySchema {

@@ -13,8 +13,8 @@ import {
   plainText,
   type Attribute,
 } from './attributes.ts';
-import { IF_TYPES, TYPES_ATTRIBUTE } from '../column_types/attribute.ts';
-import { withCurrentTypes } from '../column_types/changes.ts';
+import { IF_TYPES, TYPES_ATTRIBUTE } from '../saved_types/attribute.ts';
+import { withCurrentTypes } from '../saved_types/changes.ts';
 import {
   ConstraintException,
   IllegalArgumentException,

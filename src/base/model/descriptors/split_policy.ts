@@ -7,8 +7,8 @@
  * rows of one prefix into different regions.
  */
 import { DoNotRetryIOException } from '../errors.ts';
-import { indexStateOf } from '../indexes/definition.ts';
-import { ENTRY_ROW_MARK } from '../indexes/entries.ts';
+import { indexStateOf } from '../saved_types/indexes/definition.ts';
+import { ENTRY_ROW_MARK } from '../saved_types/indexes/entries.ts';
 import type { TableSchema } from './schema.ts';
 import { SPLIT_POLICY_KEY } from './table_defaults.ts';
 

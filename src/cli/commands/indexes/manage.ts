@@ -1,15 +1,10 @@
 /** `cellar index`: lists, verifies, rebuilds and drops the indexes that a program has declared. */
 import { Option, type Command } from 'commander';
-import {
-  KnownIndexes,
-  dropIndex,
-  resumeOrRebuild,
-  verifyIndex,
-} from '../../../base/records/index.ts';
-import type { OnProgress } from '../../../base/records/index.ts';
+import { KnownIndexes, dropIndex, resumeOrRebuild, verifyIndex } from '../../../records/index.ts';
+import type { OnProgress } from '../../../records/index.ts';
 import { readIndexes } from '../../../base/model/index.ts';
 import type { SavedIndex } from '../../../base/model/index.ts';
-import { InterruptedIOException } from '../../../tools/work/index.ts';
+import { InterruptedIOException } from '../../../tools/common/index.ts';
 import { EXIT_FAILED, UsageError } from '../../runtime/context.ts';
 import type { CliContext, TargetConnection } from '../../runtime/context.ts';
 import type { Printer } from '../../runtime/output.ts';

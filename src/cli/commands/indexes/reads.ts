@@ -1,6 +1,6 @@
 /** `--index` of `scan` and `count`. */
 import { Option } from 'commander';
-import { UntypedIndex, type UntypedRange } from '../../../base/records/index.ts';
+import { UntypedIndex, type UntypedRange } from '../../../records/index.ts';
 import { scanOptionsOf, type ScanFlags } from '../../options/read_options.ts';
 import type { WhereFlags } from '../../options/where.ts';
 import { CellStyle } from '../../results/cell_output.ts';

@@ -1,6 +1,6 @@
 /** The flags that `push` and `pull` share. These commands have two peers: the store and the cluster. */
 import type { Command } from 'commander';
-import { parseClusterUrl } from '../../../protocol/client/index.ts';
+import { parseClusterUrl } from '../../../client/index.ts';
 import type { ClusterOptions } from '../../../tools/migration/index.ts';
 import { addBandwidth } from '../export.ts';
 import { connectOptionsOf } from '../../targets/connect_options.ts';

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { fromStringBinary } from '../../../base/cell/index.ts';
 import type { KeyRole } from '../../../base/model/index.ts';
 import { StoreException } from '../../../io/index.ts';
-import { AuthenticationException } from '../../../protocol/client/index.ts';
+import { AuthenticationException } from '../../../client/index.ts';
 import { connectToCluster } from '../../../tools/migration/index.ts';
 import { UsageError, type CliContext } from '../../runtime/context.ts';
 import { TableTypes, isInBrackets } from '../../targets/table_types.ts';

@@ -5,8 +5,8 @@
  * later call overtakes one. With a unique index they keep their order across rows too (`BatchOrder`).
  */
 import { isError } from '../../../io/index.ts';
-import { WriteRequest, failed, toRequest } from '../../../base/front/index.ts';
-import type { BatchRequest, GetRequest } from '../../../base/front/index.ts';
+import { WriteRequest, failed, toRequest } from '../../../base/calls/index.ts';
+import type { BatchRequest, GetRequest } from '../../../base/calls/index.ts';
 import { mapKeyOf } from '../../../base/cell/index.ts';
 import { toRow } from '../../../base/model/index.ts';
 import type { Mutation, Operation, OperationOutcome, Result } from '../../../base/model/index.ts';

@@ -2,7 +2,7 @@
  * Explains a read: which regions, memstores and files it read or skipped, which blocks it used, and
  * why cells were hidden. The ordinary read runs, and its results are counted and discarded.
  */
-import { checkExplainTarget, toRead, toScan } from '../../../base/front/index.ts';
+import { checkExplainTarget, toRead, toScan } from '../../../base/calls/index.ts';
 import { END, WAIT, compareBytes, joinHalves } from '../../../base/cell/index.ts';
 import { toRow } from '../../../base/model/index.ts';
 import type {

@@ -3,8 +3,8 @@
  * A get that has to wait keeps its read point. So the batch's writes and the client's later calls go
  * on meanwhile, and the get returns the row that it would have returned at once.
  */
-import { BYTES_AT_ONCE, GETS_AT_FIRST, GETS_AT_ONCE_MAX } from '../../../base/front/index.ts';
-import type { GetRequest, ReadMeter } from '../../../base/front/index.ts';
+import { BYTES_AT_ONCE, GETS_AT_FIRST, GETS_AT_ONCE_MAX } from '../../../base/calls/index.ts';
+import type { GetRequest, ReadMeter } from '../../../base/calls/index.ts';
 import type { Result } from '../../../base/model/index.ts';
 import { toError } from '../../../io/index.ts';
 import type { RegionServer } from '../region_server.ts';

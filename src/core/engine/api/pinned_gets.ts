@@ -1,6 +1,6 @@
 /** Gets that run later than their call, at the read point of that call. */
 import { joinHalves } from '../../../base/cell/index.ts';
-import type { ReadRequest } from '../../../base/front/index.ts';
+import type { ReadRequest } from '../../../base/calls/index.ts';
 import type { Result } from '../../../base/model/index.ts';
 import type { RegionServer } from '../region_server.ts';
 

@@ -9,10 +9,10 @@
  * Turns decide only who goes first. The conflict test decides who may commit, so a turn can end at
  * any time, and does when its lease runs out.
  */
-import { invalidatesItself } from '../../../base/front/index.ts';
+import { invalidatesItself } from '../../../base/calls/index.ts';
 import { currentScope, invariant } from '../../../io/index.ts';
 import type { Env, Timer, WorkScope } from '../../../io/index.ts';
-import type { ReadMeter } from '../../../base/front/index.ts';
+import type { ReadMeter } from '../../../base/calls/index.ts';
 import { rowSetOf } from '../state/row_set.ts';
 import type { TableRows } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';

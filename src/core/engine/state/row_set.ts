@@ -1,6 +1,6 @@
 /** Sets of rows and ranges that a transaction has read, written or had a conflict on. */
 import { compareBytes, mapKeyOf } from '../../../base/cell/index.ts';
-import { RowKeys } from '../../../base/front/index.ts';
+import { RowKeys } from '../../../base/calls/index.ts';
 import type { SortedRows } from './sorted_rows.ts';
 import type { TableState } from './table_state.ts';
 

@@ -7,7 +7,7 @@
  * would read now. It then becomes an ordinary attempt, which decides on timestamps, sums and indexes.
  */
 import { highOf, lowOf } from '../../../base/cell/index.ts';
-import type { GroupSnapshot } from '../../../base/front/index.ts';
+import type { GroupSnapshot } from '../../../base/calls/index.ts';
 import { Mistakes } from '../../../base/model/index.ts';
 import { malformedPacked } from '../../../base/mutation/index.ts';
 import { NO_SCOPE, afterMicrotasks, toError, within } from '../../../io/index.ts';

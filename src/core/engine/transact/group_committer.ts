@@ -1,6 +1,6 @@
 /** Answers one client's groups of local transactions, and keeps its turn between them. */
 import { mapKeyOf } from '../../../base/cell/index.ts';
-import type { GroupSnapshot, StandInRead } from '../../../base/front/index.ts';
+import type { GroupSnapshot, StandInRead } from '../../../base/calls/index.ts';
 import { malformedPacked } from '../../../base/mutation/index.ts';
 import { NO_SCOPE, within } from '../../../io/index.ts';
 import type { Contender } from '../commit/turns.ts';

@@ -5,10 +5,10 @@
  * A run that may differ from one in the holder is *void*. Its work goes on undisturbed, and its
  * outcome is discarded. The usual cause is time: only the holder knows the timestamp of a new cell.
  */
-import { OperationList } from '../../../base/front/index.ts';
-import type { HolderPort } from '../../../base/front/index.ts';
-import type { TransactRequest } from '../../../base/front/index.ts';
-import type { TransactionBackend, WorkOutcome } from '../../../base/front/index.ts';
+import { OperationList } from '../../../base/calls/index.ts';
+import type { HolderPort } from '../../../base/calls/index.ts';
+import type { TransactRequest } from '../../../base/calls/index.ts';
+import type { TransactionBackend, WorkOutcome } from '../../../base/calls/index.ts';
 import type { PackedWriter, RegionBounds } from '../../../base/mutation/index.ts';
 import type { Secondary } from '../open/secondary.ts';
 import type { TableState } from '../state/table_state.ts';

@@ -3,7 +3,7 @@
  * work must be able to end as if nothing had happened.
  */
 import { highOf, lowOf } from '../../../base/cell/index.ts';
-import type { GroupSnapshot, StandInRead } from '../../../base/front/index.ts';
+import type { GroupSnapshot, StandInRead } from '../../../base/calls/index.ts';
 import type { RegionServer } from '../region_server.ts';
 import { TransactMemory } from './memory.ts';
 import { TransactView } from './view.ts';

@@ -1,6 +1,6 @@
 /** The watches of one store, by table. `records/watch_rows.ts` turns their row keys into events. */
 import { NO_STOP, mapKeyOf } from '../../../base/cell/index.ts';
-import type { WatchedRows } from '../../../base/records/index.ts';
+import type { WatchedRows } from '../../../records/index.ts';
 import { canonicalTableName } from '../../../base/model/index.ts';
 import { checkUserTable } from '../state/catalog.ts';
 import { Alarms } from './alarms.ts';

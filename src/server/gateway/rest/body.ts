@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
-import type { Hold } from '../../../protocol/budget/index.ts';
-import { RestError } from '../../../protocol/gateway/rest/index.ts';
+import type { Hold } from '../../memory/index.ts';
+import { RestError } from './index.ts';
 import { isGzip, readWholeBody } from '../../http/body_reader.ts';
 import type { BodySource } from '../../http/body_reader.ts';
 

@@ -3,7 +3,7 @@
  * stalls. Node's own time limits do not serve here, because they also cut a new, idle connection.
  */
 import type { Socket } from 'node:net';
-import type { GatewayLimits } from '../../../protocol/gateway/index.ts';
+import type { GatewayLimits } from '../index.ts';
 import { Mutex } from '../../../io/index.ts';
 
 /** Requests that a client may send ahead of their responses. */

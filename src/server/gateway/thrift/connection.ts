@@ -3,13 +3,13 @@
  * the previous response, so responses are in order and a slow reader holds one at most.
  */
 import type { Socket } from 'node:net';
-import { SMALL_REQUEST_BYTES } from '../../../protocol/budget/index.ts';
-import type { Claim, Hold, Pool, ReadMemory } from '../../../protocol/budget/index.ts';
-import type { ScannerLeases } from '../../../protocol/gateway/index.ts';
-import { FORMAT_HEAD_SIZE, Pace, RequestSplitter } from '../../../protocol/gateway/thrift/index.ts';
-import { PROTOCOLS, Session, detectFormat } from '../../../protocol/gateway/thrift/index.ts';
-import type { CallContext, OpenScan, Protocol } from '../../../protocol/gateway/thrift/index.ts';
-import type { Response, ServiceName } from '../../../protocol/gateway/thrift/index.ts';
+import { SMALL_REQUEST_BYTES } from '../../memory/index.ts';
+import type { Claim, Hold, Pool, ReadMemory } from '../../memory/index.ts';
+import type { ScannerLeases } from '../index.ts';
+import { FORMAT_HEAD_SIZE, Pace, RequestSplitter } from './index.ts';
+import { PROTOCOLS, Session, detectFormat } from './index.ts';
+import type { CallContext, OpenScan, Protocol } from './index.ts';
+import type { Response, ServiceName } from './index.ts';
 import { exceptionOf } from '../../rpc/exceptions.ts';
 import { logIfTlsHello } from '../../net/tls.ts';
 import type { GatewayContext } from '../context.ts';

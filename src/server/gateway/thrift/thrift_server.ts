@@ -1,9 +1,9 @@
 /** The connections of one Thrift service, with their scanners and their pool of memory. */
 import type { Socket } from 'node:net';
-import { ReadMemory } from '../../../protocol/budget/index.ts';
-import type { Pool } from '../../../protocol/budget/index.ts';
-import { ScannerLeases } from '../../../protocol/gateway/index.ts';
-import type { OpenScan, ServiceName } from '../../../protocol/gateway/thrift/index.ts';
+import { ReadMemory } from '../../memory/index.ts';
+import type { Pool } from '../../memory/index.ts';
+import { ScannerLeases } from '../index.ts';
+import type { OpenScan, ServiceName } from './index.ts';
 import type { Timer } from '../../../io/index.ts';
 import type { ProtocolServer } from '../../net/protocol_server.ts';
 import type { GatewayContext } from '../context.ts';

@@ -1,6 +1,6 @@
 /** The routes under /api. Each handler reads its own body, within its own limit. */
 import type { FastifyInstance } from 'fastify';
-import type { RequestMemory } from '../../../protocol/budget/index.ts';
+import type { RequestMemory } from '../../memory/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type { Fixtures } from '../../../embedded/index.ts';
 import type { RequestLog } from '../../metrics/request_log.ts';

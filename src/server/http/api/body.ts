@@ -1,7 +1,7 @@
 /** The bodies of requests to the HTTP API: their memory, their encodings and their refusals. */
 import type { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import type { Hold, RequestMemory } from '../../../protocol/budget/index.ts';
+import type { Hold, RequestMemory } from '../../memory/index.ts';
 import { TransactionException } from '../../../base/model/index.ts';
 import { isGzip } from '../body_reader.ts';
 import type { BodySource } from '../body_reader.ts';

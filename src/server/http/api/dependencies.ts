@@ -1,6 +1,6 @@
 /** The options and dependencies of the routes of the HTTP API. */
 import type { ConnectionOptions } from 'node:tls';
-import type { ReadMemory, RequestMemory } from '../../../protocol/budget/index.ts';
+import type { ReadMemory, RequestMemory } from '../../memory/index.ts';
 import type { StoreConnection } from '../../../embedded/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type { AllowedPaths } from '../../access/allowed_paths.ts';

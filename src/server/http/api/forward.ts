@@ -1,6 +1,6 @@
 /** Passes a request on to the oracle's master. */
 import type { FastifyRequest } from 'fastify';
-import { fetchWithTls } from '../../../protocol/client/txn/index.ts';
+import { fetchWithTls } from '../../../client/http/index.ts';
 import { toError } from '../../../io/index.ts';
 import { HttpRefusal } from './answers.ts';
 import type { RouteDependencies } from './dependencies.ts';

@@ -2,12 +2,12 @@
  * Streams the body of a load into its transaction, in pieces of about 1 MiB that end where a
  * record (a line, or a cell) ends. Only the bytes of the piece in progress are buffered here.
  */
-import type { RequestMemory } from '../../../protocol/budget/index.ts';
+import type { RequestMemory } from '../../memory/index.ts';
 import { u32 } from '../../../base/cell/index.ts';
 import { TransactionException } from '../../../base/model/index.ts';
 import type { LoadResult } from '../../../base/model/index.ts';
 import { LineDecoder, UnreadableFileException } from '../../../base/text/index.ts';
-import type { LoadPiece, LoadStream } from '../../../core/txn/index.ts';
+import type { LoadPiece, LoadStream } from '../../../core/two_phase/index.ts';
 import { readBody } from '../body_reader.ts';
 import type { BodySource } from '../body_reader.ts';
 import { bodyOf, refuse } from './body.ts';

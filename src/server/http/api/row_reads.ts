@@ -1,8 +1,8 @@
 /** The routes that read rows as JSON: a page of a scan, one row, and the explanation of either. */
 import { isUtf8 } from 'node:buffer';
 import type { FastifyRequest } from 'fastify';
-import { UntypedIndex } from '../../../base/records/index.ts';
-import { rowBytesOf } from '../../../protocol/budget/index.ts';
+import { UntypedIndex } from '../../../records/index.ts';
+import { rowBytesOf } from '../../memory/index.ts';
 import { isBytes } from '../../../io/index.ts';
 import type { AsOf, Cell, Result } from '../../../base/model/index.ts';
 import { byteTextOf, rowOf } from './byte_text.ts';

@@ -5,7 +5,7 @@
  *     POST /api/tables/NAME/put       {"row":"r","cells":{"f:q":"v"},"ts":…}
  *     POST /api/tables/NAME/delete    {"row":"r","columns":["f","g:q"],"ts":…}
  */
-import { RecordCheck, openToolTable } from '../../../base/records/index.ts';
+import { RecordCheck, openToolTable } from '../../../records/index.ts';
 import { RecordNotFoundException, readSavedTypes } from '../../../base/model/index.ts';
 import type { CellInput, DeleteSpec, HiddenPut, Table } from '../../../base/model/index.ts';
 import { byteTextOf, rowOf, selectionOf } from './byte_text.ts';

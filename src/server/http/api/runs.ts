@@ -1,6 +1,6 @@
 /** The routes that start the sink of a stream job: `/api/transaction/{check,join,takeover}`. */
-import { RUN_NAMES } from '../../../core/txn/index.ts';
-import type { Origin, StartRequest, Subtask } from '../../../core/txn/index.ts';
+import { RUN_NAMES } from '../../../core/two_phase/index.ts';
+import type { Origin, StartRequest, Subtask } from '../../../core/two_phase/index.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { badRequest, bigintOf, flagOf, numberOf, textOf } from './request.ts';
 import type { Parameters } from './request.ts';

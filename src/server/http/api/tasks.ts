@@ -9,10 +9,10 @@
  */
 import { PassThrough } from 'node:stream';
 import { plainOf, richOf } from '../../../base/codec/index.ts';
-import { rowBytesOf } from '../../../protocol/budget/index.ts';
-import { checkProtocol } from '../../../protocol/client/index.ts';
+import { rowBytesOf } from '../../memory/index.ts';
+import { checkProtocol } from '../../../client/index.ts';
 import { membersOfTask, runForCommand, taskOf } from '../../../tools/tasks/index.ts';
-import type { WorkFigures } from '../../../tools/work/index.ts';
+import type { WorkFigures } from '../../../tools/common/index.ts';
 import type { Task, TaskWork } from '../../../tools/tasks/index.ts';
 import { OWN_PEER, StoreException, toError } from '../../../io/index.ts';
 import { shutOutCluster } from '../../access/guards.ts';

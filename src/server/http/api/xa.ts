@@ -2,7 +2,7 @@
 import type { FastifyRequest } from 'fastify';
 import { TransactionException } from '../../../base/model/index.ts';
 import type { TransactionStatus, XaCode, Xid } from '../../../base/model/index.ts';
-import { XaVerbs, labelOfXid, xaExceptionOf } from '../../../core/txn/index.ts';
+import { XaVerbs, labelOfXid, xaExceptionOf } from '../../../core/two_phase/index.ts';
 import { given, ok, shownError, shownStatus } from './answers.ts';
 import type { Answer } from './answers.ts';
 import type { ApiDependencies } from './dependencies.ts';

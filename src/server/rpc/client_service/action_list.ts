@@ -1,6 +1,6 @@
 /** The Actions of one region of a batch, kept as offsets into the request and not as objects. */
 import { MUTATE_APPEND, MUTATE_PUT } from '../../../base/mutation/index.ts';
-import { MalformedMessageException, ProtoReader } from '../../../protocol/wire/index.ts';
+import { MalformedMessageException, ProtoReader } from '../../../protocol/hbase/index.ts';
 
 /** Field numbers of Action. */
 const MUTATION = 2;

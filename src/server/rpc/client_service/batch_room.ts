@@ -5,7 +5,7 @@
 import type { ResultBudget } from '../../../core/engine/index.ts';
 import { Mutex } from '../../../io/index.ts';
 import type { Result } from '../../../base/model/index.ts';
-import { ProtoReader } from '../../../protocol/wire/index.ts';
+import { ProtoReader } from '../../../protocol/hbase/index.ts';
 import { RemoteException } from '../exceptions.ts';
 
 /** Limits of one request's actions and regions. Clients that buffer send a few thousand actions. */

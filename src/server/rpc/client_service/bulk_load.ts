@@ -10,7 +10,7 @@
 import type { RegionService } from '../../../core/engine/index.ts';
 import type { FileSystem } from '../../../io/index.ts';
 import { WrongRegionException } from '../../../base/model/index.ts';
-import { ProtoReader, ProtoWriter, latin1 } from '../../../protocol/wire/index.ts';
+import { ProtoReader, ProtoWriter, latin1 } from '../../../protocol/hbase/index.ts';
 import type { AllowedPaths } from '../../access/allowed_paths.ts';
 import type { ClusterFiles } from '../../access/cluster_files.ts';
 import { RemoteException } from '../exceptions.ts';

@@ -7,7 +7,7 @@
  *     CoprocessorServiceResult    1 value: NameBytesPair
  */
 import type { RegionService } from '../../../core/engine/index.ts';
-import { ProtoReader, ProtoWriter } from '../../../protocol/wire/index.ts';
+import { ProtoReader, ProtoWriter } from '../../../protocol/hbase/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
 import { Aggregates } from './aggregate.ts';

@@ -11,8 +11,8 @@ import {
   ResultWriter,
   readGet,
   writeQueryMetrics,
-} from '../../../protocol/wire/index.ts';
-import type { CellsOut, GetMessage, UserClasses } from '../../../protocol/wire/index.ts';
+} from '../../../protocol/hbase/index.ts';
+import type { CellsOut, GetMessage, UserClasses } from '../../../protocol/hbase/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall, RpcPeer, SystemRegion } from '../service.ts';
 import { checkRowInRegion, isStoreRegion } from './regions.ts';

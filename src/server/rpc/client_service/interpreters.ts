@@ -7,7 +7,7 @@
  *     BigDecimalColumnInterpreter  int32 scale, unscaled value   BigDecimalMsg { 1 bytes }
  */
 import { DoNotRetryIOException } from '../../../base/model/index.ts';
-import { ProtoWriter } from '../../../protocol/wire/index.ts';
+import { ProtoWriter } from '../../../protocol/hbase/index.ts';
 
 export interface Interpreter<T> {
   readonly zero: T;

@@ -16,11 +16,11 @@
  * other. Within one, puts and deletes are gathered up to the next increment or append, and the gets
  * and service calls among them run first. A get sees every write that ran before it and no other.
  */
-import { SMALL_REQUEST_BYTES } from '../../../protocol/budget/index.ts';
+import { SMALL_REQUEST_BYTES } from '../../memory/index.ts';
 import { nextTurn } from '../../../io/index.ts';
 import type { RegionService } from '../../../core/engine/index.ts';
-import { CellBlock, ProtoReader, readCondition } from '../../../protocol/wire/index.ts';
-import type { ConditionMessage, UserClasses } from '../../../protocol/wire/index.ts';
+import { CellBlock, ProtoReader, readCondition } from '../../../protocol/hbase/index.ts';
+import type { ConditionMessage, UserClasses } from '../../../protocol/hbase/index.ts';
 import { CALL_OVERHEAD_BYTES } from '../budget.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall, SystemRegion } from '../service.ts';

@@ -14,8 +14,8 @@ import {
   readGet,
   readMutation,
   skipMutation,
-} from '../../../protocol/wire/index.ts';
-import type { ConditionMessage } from '../../../protocol/wire/index.ts';
+} from '../../../protocol/hbase/index.ts';
+import type { ConditionMessage } from '../../../protocol/hbase/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcCall, SystemRegion } from '../service.ts';
 import { readAction } from './action_list.ts';

@@ -1,6 +1,6 @@
 /** The outcomes of a batch's actions, and their encoding as a MultiResponse (see multi.ts). */
 import type { Result } from '../../../base/model/index.ts';
-import { ProtoWriter, ResultWriter, writeQueryMetrics } from '../../../protocol/wire/index.ts';
+import { ProtoWriter, ResultWriter, writeQueryMetrics } from '../../../protocol/hbase/index.ts';
 import { exceptionOf } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
 import { ACTIONS_PER_TURN } from '../turns.ts';

@@ -6,8 +6,8 @@
  */
 import { MUTATE_PUT } from '../../../base/mutation/index.ts';
 import type { ByteCondition, ByteMutation } from '../../../base/mutation/index.ts';
-import { CellBlock, readCondition, readMutation } from '../../../protocol/wire/index.ts';
-import type { ProtoReader } from '../../../protocol/wire/index.ts';
+import { CellBlock, readCondition, readMutation } from '../../../protocol/hbase/index.ts';
+import type { ProtoReader } from '../../../protocol/hbase/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { Mutates } from './mutate.ts';
 import { checkRowInRegion } from './regions.ts';

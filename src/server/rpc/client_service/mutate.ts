@@ -12,8 +12,8 @@ import {
   readCondition,
   readMutation,
   writeQueryMetrics,
-} from '../../../protocol/wire/index.ts';
-import type { ConditionMessage, UserClasses } from '../../../protocol/wire/index.ts';
+} from '../../../protocol/hbase/index.ts';
+import type { ConditionMessage, UserClasses } from '../../../protocol/hbase/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
 import { checkRowInRegion, checkRowOfBatch } from './regions.ts';

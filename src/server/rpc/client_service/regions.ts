@@ -2,7 +2,7 @@
 import type { RegionService, TableState } from '../../../core/engine/index.ts';
 import type { Region } from '../../../storage/region/index.ts';
 import { toStringBinary } from '../../../base/cell/index.ts';
-import type { ProtoReader } from '../../../protocol/wire/index.ts';
+import type { ProtoReader } from '../../../protocol/hbase/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import { replicaOf } from '../replicas.ts';
 import type { SystemRegion } from '../service.ts';

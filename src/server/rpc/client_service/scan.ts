@@ -5,15 +5,15 @@
  * in memory gets its response synchronously. A long search yields to other requests, and sends a
  * heartbeat after half of the client's timeout if the client supports that.
  */
-import type { RequestMemory } from '../../../protocol/budget/index.ts';
+import type { RequestMemory } from '../../memory/index.ts';
 import { END, NEWEST, WAIT, highOf, lowOf } from '../../../base/cell/index.ts';
 import type { PastHold, ReadMoment, RegionService } from '../../../core/engine/index.ts';
 import { nextTurn } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { SnapshotTooOld } from '../../../base/model/index.ts';
 import type { ScanSpec } from '../../../base/model/index.ts';
-import { readScan, ProtoReader } from '../../../protocol/wire/index.ts';
-import type { ScanMessage, UserClasses } from '../../../protocol/wire/index.ts';
+import { readScan, ProtoReader } from '../../../protocol/hbase/index.ts';
+import type { ScanMessage, UserClasses } from '../../../protocol/hbase/index.ts';
 import { SMALL_BUFFER_BYTES } from '../budget.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcLimits } from '../limits.ts';

@@ -7,7 +7,7 @@
  * scanner reopened after the last row that was sent. So it serves only scans with a fixed read
  * point and without a filter, whose state would be lost.
  */
-import type { Pool } from '../../../protocol/budget/index.ts';
+import type { Pool } from '../../memory/index.ts';
 import type { ScanSpec } from '../../../base/model/index.ts';
 import type { BatchLimits, CellBatch } from '../../../storage/region/index.ts';
 import type { BatchScanner } from '../service.ts';

@@ -5,7 +5,7 @@ import {
   ProtoWriter,
   writeCells,
   writeQueryMetrics,
-} from '../../../protocol/wire/index.ts';
+} from '../../../protocol/hbase/index.ts';
 
 export interface ScanRequest {
   /** Null where the request has none. */

@@ -1,6 +1,6 @@
 /** The open scanners of all clients, each with a lease that every call renews. */
-import { LeaseTable } from '../../../protocol/budget/index.ts';
-import type { LeasedResource, RequestMemory } from '../../../protocol/budget/index.ts';
+import { LeaseTable } from '../../memory/index.ts';
+import type { LeasedResource, RequestMemory } from '../../memory/index.ts';
 import type { PastHold } from '../../../core/engine/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type { CellBatch } from '../../../storage/region/index.ts';

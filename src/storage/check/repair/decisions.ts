@@ -1,7 +1,7 @@
 /**
  * Tells from the transaction status table whose staged files an orphan is. A file does not name its
  * transaction, but all files of one have the same creation time, between its begin and its prepare,
- * and together they have its cells. The table's layout is in txn/ledger.ts.
+ * and together they have its cells. The table's layout is in core/two_phase/ledger.ts.
  */
 import { ROW_AT, rowLengthAt, u32, u64, valueAtOf } from '../../../base/cell/index.ts';
 

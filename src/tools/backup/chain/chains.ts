@@ -12,10 +12,10 @@ import { physicalMsOf, tsoAsOf } from '../../../storage/tso/index.ts';
 import { storeText } from './timelines.ts';
 import { BACKUP_MANIFEST, readBackup } from './format.ts';
 import type { Backup } from './format.ts';
-import { BackupException } from '../common/errors.ts';
+import { BackupException } from '../../common/errors.ts';
 import { storageOf } from '../storage/index.ts';
 import { listCurrent } from './retired.ts';
-import { sideBySide } from '../../work/index.ts';
+import { sideBySide } from '../../common/index.ts';
 
 /** A folder that should hold a backup and cannot be read as one. */
 export interface BrokenBackup {

@@ -1,11 +1,11 @@
 /** Compares the files in a storage with their entries in a manifest. */
 import { FileNotFoundException } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
-import type { Work } from '../../work/index.ts';
+import type { Work } from '../../common/index.ts';
 import { entriesOf } from './format.ts';
 import type { Backup } from './format.ts';
-import { crcFault, lengthFault, measureChunks } from '../common/checked_file.ts';
-import type { FileEntry } from '../common/checked_file.ts';
+import { crcFault, lengthFault, measureChunks } from '../../common/checked_file.ts';
+import type { FileEntry } from '../../common/checked_file.ts';
 import { storageOf } from '../storage/index.ts';
 
 /** Returns the keys of these files of the backup or draft `name`. */

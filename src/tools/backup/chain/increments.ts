@@ -3,7 +3,7 @@ import { ARCHIVED_FLAG } from '../../../core/engine/index.ts';
 import type { StoreParts } from '../../../core/engine/index.ts';
 import type { RegionRecord } from '../../../storage/manifest/index.ts';
 import { SYSTEM_NAMESPACE, parseTableName } from '../../../base/model/index.ts';
-import { archivedFor } from '../../../core/txn/index.ts';
+import { archivedFor } from '../../../core/two_phase/index.ts';
 import type { BackedRecord, BackupCatalog, SkippedRange } from './format.ts';
 import { describeStore } from './store_wide.ts';
 

@@ -9,7 +9,7 @@
  */
 import { CorruptionException, IoException, Mutex } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
-import { decodeSealed, encodeSealed } from '../common/sealed_json.ts';
+import { decodeSealed, encodeSealed } from '../../common/sealed_json.ts';
 import { storageOf } from '../storage/index.ts';
 
 export const LEASE_NAME = '.lease';

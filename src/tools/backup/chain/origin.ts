@@ -3,7 +3,7 @@ import { plainOf, richOf } from '../../../base/codec/index.ts';
 import { shellWord } from '../../../io/index.ts';
 import { put, settingsUnder } from '../../../storage/manifest/index.ts';
 import type { Edit, ManifestReader } from '../../../storage/manifest/index.ts';
-import { shortDigest } from '../common/short_digest.ts';
+import { shortDigest } from '../../common/short_digest.ts';
 import type { Ancestor, Backup, Resumption } from './format.ts';
 import { timelineOf } from './timelines.ts';
 
@@ -13,7 +13,7 @@ const ORIGIN_SETTING = 'store.origin';
 const ANCESTORS_SETTING = 'store.ancestors';
 /** A manifest setting: `Resumed` in JSON. */
 const RESUMED_SETTING = 'backup.resumed';
-/** The manifest settings of transfer/tables/import_position.ts. An origin follows. */
+/** The manifest settings of export/tables/import_position.ts. An origin follows. */
 export const IMPORTED_PREFIX = 'imported.';
 
 /** A store that continues the chain from which it was restored. */

@@ -3,7 +3,7 @@ import { highOf, lowOf } from '../../../base/cell/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { LogReader, SEGMENT_HEADER_SIZE, segmentNumber } from '../../../storage/wal/index.ts';
 import type { ReadLogOptions } from '../../../storage/wal/index.ts';
-import type { FileEntry } from '../common/checked_file.ts';
+import type { FileEntry } from '../../common/checked_file.ts';
 import type { BackupPart } from './format.ts';
 
 /** Folders of segments, the older first, and the bounds that a reader of them must cover. */

@@ -10,7 +10,7 @@
  */
 import { CorruptionException, isUnreadable } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
-import { decodeSealed, encodeSealed } from '../common/sealed_json.ts';
+import { decodeSealed, encodeSealed } from '../../common/sealed_json.ts';
 import { storageOf } from '../storage/index.ts';
 import type { BackupStorage } from '../storage/index.ts';
 import { LEASE_NAME, decodeLease } from './lease_note.ts';

@@ -1,5 +1,5 @@
 /**
- * Two-phase transactions in backups. The status table (txn/ledger.ts), with the states and the
+ * Two-phase transactions in backups. The status table (core/two_phase/ledger.ts), with the states and the
  * cells of small transactions, is backed up like any table: a checkpoint, then the WAL. A part also
  * gets the staged files of large transactions that were prepared within it and are not in the chain
  * yet, with their records as they were before the decision.
@@ -7,8 +7,8 @@
 import { ARCHIVED_FLAG, hiddenName } from '../../../core/engine/index.ts';
 import type { StoreParts } from '../../../core/engine/index.ts';
 import type { FileRecord } from '../../../storage/manifest/index.ts';
-import { LEDGER_TABLE, archivedFor, stagedFlags } from '../../../core/txn/index.ts';
-import type { LedgerRecord } from '../../../core/txn/index.ts';
+import { LEDGER_TABLE, archivedFor, stagedFlags } from '../../../core/two_phase/index.ts';
+import type { LedgerRecord } from '../../../core/two_phase/index.ts';
 import type { BackedRecord, Backup, CatalogTable, PreparedName } from '../chain/format.ts';
 import { regionsOf } from '../chain/increments.ts';
 

@@ -5,7 +5,7 @@ import { hasStore } from '../../../storage/manifest/index.ts';
 import { backupIdsIn, readBackups } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
 import { describeLostStore, originOf } from '../chain/origin.ts';
-import { BACKUP_WARNING, BackupException, namingWriter } from '../common/errors.ts';
+import { BACKUP_WARNING, BackupException, namingWriter } from '../../common/errors.ts';
 import { absoluteDest, expectKeys, resolveDest } from '../storage/index.ts';
 import { endsChain, takeBackup } from './create_backup.ts';
 import { readKey } from './destination.ts';

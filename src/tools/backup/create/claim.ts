@@ -15,7 +15,7 @@ import { backupIdsIn, closingId, listBackups } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
 import { LEASE_NAME, decodeLease, handOver } from '../chain/lease_note.ts';
 import type { LeaseNote, LeaseState, Terms } from '../chain/lease_note.ts';
-import { BackupException } from '../common/errors.ts';
+import { BackupException } from '../../common/errors.ts';
 import type { Env } from '../../../io/index.ts';
 import { storageOf } from '../storage/index.ts';
 import { newKey, readKey } from './destination.ts';

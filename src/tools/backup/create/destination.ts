@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import type { StoreParts } from '../../../core/engine/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { BACKUPS_KEY_FILE as KEY_FILE, resolvePlace } from '../../../storage/manifest/index.ts';
-import { crcText } from '../common/checked_file.ts';
+import { crcText } from '../../common/checked_file.ts';
 import { expectKeys, storageOf } from '../storage/index.ts';
 
 /** Returns the folder's key, or null if it has none. Throws BackupException if it is unexpected. */

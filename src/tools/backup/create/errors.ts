@@ -1,4 +1,4 @@
-import { BackupException } from '../common/errors.ts';
+import { BackupException } from '../../common/errors.ts';
 
 /** An incremental backup cannot continue its chain. The message is the reason and then the remedy. */
 export class ChainEndedException extends BackupException {

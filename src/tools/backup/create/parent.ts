@@ -5,7 +5,7 @@ import { closingId, hasTables, readBackups } from '../chain/chains.ts';
 import { timelineOf, storeText } from '../chain/timelines.ts';
 import { BACKUP_MANIFEST } from '../chain/format.ts';
 import type { Backup } from '../chain/format.ts';
-import type { BackupException } from '../common/errors.ts';
+import type { BackupException } from '../../common/errors.ts';
 import { closedInLog, firstReadable, rivalIn } from './own_backups.ts';
 import type { Survey } from './own_backups.ts';
 import { storageOf } from '../storage/index.ts';

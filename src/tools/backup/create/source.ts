@@ -10,7 +10,7 @@ import {
   scanWhileClosing,
 } from '../../../core/engine/index.ts';
 import type { BackupHost, Capture, RegionServer, StoreParts } from '../../../core/engine/index.ts';
-import { LEDGER_TABLE, Ledger, type LedgerRecord } from '../../../core/txn/index.ts';
+import { LEDGER_TABLE, Ledger, type LedgerRecord } from '../../../core/two_phase/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type { Edit } from '../../../storage/manifest/index.ts';
 

@@ -3,7 +3,7 @@ import { joinHalves } from '../../../base/cell/index.ts';
 import type { Capture, StoreParts } from '../../../core/engine/index.ts';
 import type { Edit } from '../../../storage/manifest/index.ts';
 import { SYSTEM_NAMESPACE, parseTableName } from '../../../base/model/index.ts';
-import { LEDGER_TABLE } from '../../../core/txn/index.ts';
+import { LEDGER_TABLE } from '../../../core/two_phase/index.ts';
 import type { BackedRecord, BackupBody, BackupPart } from '../chain/format.ts';
 import { backupStoreId } from '../chain/origin.ts';
 import { describeStore } from '../chain/store_wide.ts';

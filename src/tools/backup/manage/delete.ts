@@ -1,9 +1,9 @@
 /** Deletes backups by name. */
 import type { Env } from '../../../io/index.ts';
-import { Work } from '../../work/index.ts';
+import { Work } from '../../common/index.ts';
 import { closingId, dependentsOf, findBackup, isBackupOf, listBackups } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
-import { BackupException } from '../common/errors.ts';
+import { BackupException } from '../../common/errors.ts';
 import { removingBackups } from './removal.ts';
 
 /** With `dryRun` the backups that would go are returned, and nothing is changed. */

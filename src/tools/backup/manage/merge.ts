@@ -1,18 +1,18 @@
 /** Merges consecutive backups. The sources are removed only after the result has been verified. */
 import type { Env } from '../../../io/index.ts';
 import { StoreException, invariant, shellWord } from '../../../io/index.ts';
-import { Work } from '../../work/index.ts';
-import type { WorkOptions } from '../../work/index.ts';
+import { Work } from '../../common/index.ts';
+import type { WorkOptions } from '../../common/index.ts';
 import { findBackup, isBackupOf, listBackups, takenEnds } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import { keysOf } from '../chain/entries.ts';
 import { encodeBackup, sealedOf, recordsDrops } from '../chain/format.ts';
 import type { Backup, BackupPart } from '../chain/format.ts';
-import type { FileEntry } from '../common/checked_file.ts';
-import { BackupException } from '../common/errors.ts';
+import type { FileEntry } from '../../common/checked_file.ts';
+import { BackupException } from '../../common/errors.ts';
 import { storageOf } from '../storage/index.ts';
 import type { Draft } from '../storage/index.ts';
-import type { VerifyOptions } from '../common/verification.ts';
+import type { VerifyOptions } from '../../common/verification.ts';
 import { groupParts, joinParts } from './join_parts.ts';
 import type { PlacedPart } from './join_parts.ts';
 import { listReaders } from './readers.ts';

@@ -1,10 +1,10 @@
 /** Prunes a folder of backups: plans, verifies what the plan relies on, and only then deletes. */
 import type { Env } from '../../../io/index.ts';
-import { Work } from '../../work/index.ts';
+import { Work } from '../../common/index.ts';
 import { listBackups } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import type { BackupOwner } from '../create/own_backups.ts';
-import type { VerifyOptions } from '../common/verification.ts';
+import type { VerifyOptions } from '../../common/verification.ts';
 import type { DeleteOptions } from './delete.ts';
 import { readMarks } from '../chain/marks.ts';
 import { storageOf } from '../storage/index.ts';

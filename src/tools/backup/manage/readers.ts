@@ -9,12 +9,12 @@
  */
 import { FileNotFoundException, IoException } from '../../../io/index.ts';
 import type { Env, FolderLock } from '../../../io/index.ts';
-import { Work } from '../../work/index.ts';
+import { Work } from '../../common/index.ts';
 import { hasVanished, holdsBackups, listBackups } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
-import { BackupException } from '../common/errors.ts';
-import { lockWithin } from '../common/folder_lock.ts';
+import { BackupException } from '../../common/errors.ts';
+import { lockWithin } from '../../common/folder_lock.ts';
 import { storageOf } from '../storage/index.ts';
 
 const LEASE_PREFIX = '.reading-';

@@ -2,7 +2,7 @@
 import { DiskFullException } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { BACKUP_ID } from '../../../storage/manifest/index.ts';
-import { Work } from '../../work/index.ts';
+import { Work } from '../../common/index.ts';
 import { revalidateListing, readContents, saveRetired } from '../chain/retired.ts';
 import type { RetiredBatch } from '../chain/retired.ts';
 import { storageOf } from '../storage/index.ts';

@@ -1,9 +1,9 @@
 /** Checks that a backup has the intact staged files of its PREPARED transactions. */
 import { StoreException } from '../../../io/index.ts';
-import { digestFiles, digestText, originOf } from '../../../core/txn/index.ts';
+import { digestFiles, digestText, originOf } from '../../../core/two_phase/index.ts';
 import type { Backup, PreparedName } from '../chain/format.ts';
-import type { Fault } from '../common/verification.ts';
-import type { Work } from '../../work/index.ts';
+import type { Fault } from '../../common/verification.ts';
+import type { Work } from '../../common/index.ts';
 import { storageOf } from '../storage/index.ts';
 import { type StagedSource, stagedIn } from '../chain/staged.ts';
 

@@ -14,10 +14,10 @@ import { diskName, tablePath } from '../../../storage/manifest/index.ts';
 import { familySettings } from '../../../base/model/index.ts';
 import type { FamilySettings, TableSchema } from '../../../base/model/index.ts';
 import { Memstore, regionIndexOf } from '../../../storage/region/index.ts';
-import { syncFolders } from '../common/checked_file.ts';
-import { type Work, sideBySide } from '../../work/index.ts';
-import { drainerOf, firstOfKeys, openCells } from '../common/cell_files.ts';
-import type { OpenedCells } from '../common/cell_files.ts';
+import { syncFolders } from '../../common/checked_file.ts';
+import { type Work, sideBySide } from '../../common/index.ts';
+import { drainerOf, firstOfKeys, openCells } from '../../common/cell_files.ts';
+import type { OpenedCells } from '../../common/cell_files.ts';
 import { parentOf } from '../../../io/index.ts';
 
 /** A file's record without the fields that placing the table assigns. */

@@ -10,7 +10,7 @@ import type { Line } from '../chain/timelines.ts';
 import { readMarks } from '../chain/marks.ts';
 import type { Backup } from '../chain/format.ts';
 import { backupStoreId, findLostStore, originOf } from '../chain/origin.ts';
-import { BackupException } from '../common/errors.ts';
+import { BackupException } from '../../common/errors.ts';
 import { hasHadSchedule } from '../schedule/settings.ts';
 
 /** Selects the backups, tables and point in time of a restore. */

@@ -8,7 +8,7 @@ import { describeNewFile, readerStampOf } from '../../../core/engine/index.ts';
 import { within } from '../../../io/index.ts';
 import { RewriteControl, mayJudge, rewriteJob } from '../../../storage/region/index.ts';
 import type { DropRule, RewriteInput, RewriteOutput } from '../../../storage/region/index.ts';
-import { type Work, sideBySide } from '../../work/index.ts';
+import { type Work, sideBySide } from '../../common/index.ts';
 import type { BuiltFile, BuiltTable, TableBuilder } from './built_table.ts';
 import type { FamilyTarget } from './restore_transactions.ts';
 

@@ -2,7 +2,7 @@
 import { CorruptionException, type Env, viewEnv } from '../../../io/index.ts';
 import { readManifest } from '../../../storage/manifest/index.ts';
 import { TableExistsException } from '../../../base/model/index.ts';
-import { Work } from '../../work/index.ts';
+import { Work } from '../../common/index.ts';
 import { keysOf } from '../chain/entries.ts';
 import { BACKUP_MANIFEST, entriesOf } from '../chain/format.ts';
 import { storageOf } from '../storage/index.ts';

@@ -9,7 +9,7 @@ import { hasTables } from '../chain/chains.ts';
 import type { ChosenChain } from '../chain/chains.ts';
 import type { Backup, BackupPart, CatalogTable } from '../chain/format.ts';
 import { logOfPart } from '../chain/part_log.ts';
-import { BackupException } from '../common/errors.ts';
+import { BackupException } from '../../common/errors.ts';
 
 /** Returns the tables of a part's catalog that existed as of `tso`. */
 export const tablesAsOf = ({ catalog }: BackupPart, tso: bigint): CatalogTable[] =>

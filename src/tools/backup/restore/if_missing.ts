@@ -19,8 +19,8 @@ import {
   refuseManagedPlace,
   refuseParentOfStore,
 } from '../../../storage/manifest/index.ts';
-import { ensureDurableFolder } from '../common/checked_file.ts';
-import { BACKUP_WARNING, BackupException } from '../common/errors.ts';
+import { ensureDurableFolder } from '../../common/checked_file.ts';
+import { BACKUP_WARNING, BackupException } from '../../common/errors.ts';
 import { refuseUrlAsPath, storageOf } from '../storage/index.ts';
 import { Lease, canLease } from '../schedule/lease.ts';
 import type { ScheduleSettings } from '../schedule/settings.ts';
@@ -28,7 +28,7 @@ import { listCurrent } from '../chain/retired.ts';
 import { resumeLine } from './resume.ts';
 import { restoreNew } from './restore.ts';
 import { chooseForRestore } from './choose.ts';
-import { buildInside, undoInterruptedMove } from '../common/store_place.ts';
+import { buildInside, undoInterruptedMove } from '../../common/store_place.ts';
 import { readingBackups } from '../manage/readers.ts';
 
 /** A run that began without a store. Its commits last only if they are backed up. */

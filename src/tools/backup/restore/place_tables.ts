@@ -18,7 +18,7 @@ import { physicalMsOf } from '../../../storage/tso/index.ts';
 import type { Control } from '../../../storage/wal/index.ts';
 import type { BuiltFile, BuiltTable, TableBuilder } from './built_table.ts';
 import type { NewNamespaces } from './new_namespaces.ts';
-import { BackupException } from '../common/errors.ts';
+import { BackupException } from '../../common/errors.ts';
 
 export interface PlaceOptions {
   /** Replaces tables of the same name. */

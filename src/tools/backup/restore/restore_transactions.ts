@@ -17,23 +17,23 @@ import {
   pieceName,
   placeOf,
   recordOf,
-} from '../../../core/txn/index.ts';
+} from '../../../core/two_phase/index.ts';
 import type {
   AdoptedTransaction,
   FamilyOrigin,
   LedgerPut,
   LedgerRecord,
   TransactionManager,
-} from '../../../core/txn/index.ts';
+} from '../../../core/two_phase/index.ts';
 import { mapKeyOf, u64 } from '../../../base/cell/index.ts';
 import type { CatalogTable, PreparedName } from '../chain/format.ts';
 import { TableBuilder } from './built_table.ts';
 import type { BuiltTable } from './built_table.ts';
-import { BackupException } from '../common/errors.ts';
+import { BackupException } from '../../common/errors.ts';
 import { type LedgerRow, ledgerRows } from './ledger_rows.ts';
 import { placeTables, raiseOracle } from './place_tables.ts';
 import type { PlaceOptions } from './place_tables.ts';
-import type { Work } from '../../work/index.ts';
+import type { Work } from '../../common/index.ts';
 import type { StagedSource } from '../chain/staged.ts';
 
 /** The restored table and family that a family id in the WAL and the files maps to. */
@@ -286,7 +286,7 @@ export class RestoredTransactions {
   }
 }
 
-/** First byte of the row of an id (txn/ledger.ts). */
+/** First byte of the row of an id (core/two_phase/ledger.ts). */
 const ID_ROW = 0x69;
 
 const blockIn = (columns: LedgerRow['columns'], record: LedgerRecord): Uint8Array | null =>

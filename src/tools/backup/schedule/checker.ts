@@ -6,7 +6,7 @@
  */
 import type { RegionServer } from '../../../core/engine/index.ts';
 import { StoreException } from '../../../io/index.ts';
-import { decodeSealed, encodeSealed } from '../common/sealed_json.ts';
+import { decodeSealed, encodeSealed } from '../../common/sealed_json.ts';
 import { storageOf } from '../storage/index.ts';
 import { findDamage } from './find_damage.ts';
 import type { JobContext } from './job.ts';

@@ -3,7 +3,7 @@ import { warnOwner } from '../../../core/engine/index.ts';
 import type { RegionServer } from '../../../core/engine/index.ts';
 import { toError } from '../../../io/index.ts';
 import type { TargetAccess } from './target_io.ts';
-import { BACKUP_WARNING } from '../common/errors.ts';
+import { BACKUP_WARNING } from '../../common/errors.ts';
 import { sourceOf, type BackupSource } from '../create/source.ts';
 
 /** The context of one run. */

@@ -14,7 +14,7 @@ import { type ManifestReader, resolvePlace } from '../../../storage/manifest/ind
 import { DoNotRetryIOException } from '../../../base/model/index.ts';
 import { LEASE_NAME, LeaseNote, handOver } from '../chain/lease_note.ts';
 import type { LeaseState, Terms } from '../chain/lease_note.ts';
-import { BackupException } from '../common/errors.ts';
+import { BackupException } from '../../common/errors.ts';
 import {
   ReplacedException,
   describeReplaced,
@@ -31,7 +31,7 @@ import {
 } from '../create/claim.ts';
 import { claimKey, newKey, readKey } from '../create/destination.ts';
 import { expectKeys, storageOf } from '../storage/index.ts';
-import { Work } from '../../work/index.ts';
+import { Work } from '../../common/index.ts';
 import { Fence } from './fence.ts';
 import { LEASE_MS_DEFAULT } from './settings.ts';
 import type { ScheduleSettings } from './settings.ts';

@@ -15,7 +15,7 @@ import {
 import type { Env, Timer } from '../../../io/index.ts';
 import type { BackupStatus } from '../../../base/model/index.ts';
 import { type FollowLinks, resolvePlace } from '../../../storage/manifest/index.ts';
-import { BACKUP_WARNING, BackupException } from '../common/errors.ts';
+import { BACKUP_WARNING, BackupException } from '../../common/errors.ts';
 import { describeSpared, retainByExpiry } from '../manage/expiry.ts';
 import type { Expiry } from '../manage/expiry.ts';
 import { planPrune, prunedIds } from '../manage/prune_plan.ts';

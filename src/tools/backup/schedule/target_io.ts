@@ -9,7 +9,7 @@ import { BucketException, IoException, overriding } from '../../../io/index.ts';
 import type { Bucket, Env, FileHandle, FileSystem } from '../../../io/index.ts';
 import type { FolderLock, LockNote } from '../../../io/index.ts';
 import { type FollowLinks, PinnedFolder } from '../../../storage/manifest/index.ts';
-import { withTempInStore } from '../common/temp_folders.ts';
+import { withTempInStore } from '../../common/temp_folders.ts';
 import { BucketCache } from '../storage/bucket_cache.ts';
 import { isLockKey } from '../storage/bucket_lock.ts';
 import { type CallLimit, limitOf, serverOf } from './call_limit.ts';

@@ -5,7 +5,7 @@
  */
 import { BucketException, FolderLockedException } from '../../../io/index.ts';
 import type { Bucket, Env, Timer } from '../../../io/index.ts';
-import type { Work } from '../../work/index.ts';
+import type { Work } from '../../common/index.ts';
 import type { Change } from './storage.ts';
 
 const PREFIX = '.lock-';

@@ -5,10 +5,10 @@
 import { BucketException, FileNotFoundException, parentOf } from '../../../io/index.ts';
 import type { Bucket, ChunkReader, Env, Sink, Versioned } from '../../../io/index.ts';
 import { BACKUPS_KEY_FILE, BACKUP_ID, BACKUP_MANIFEST } from '../../../storage/manifest/index.ts';
-import { sideBySide } from '../../work/index.ts';
-import type { Work } from '../../work/index.ts';
-import { copyChunks, eachChunk } from '../common/checked_file.ts';
-import type { FileFacts } from '../common/checked_file.ts';
+import { sideBySide } from '../../common/index.ts';
+import type { Work } from '../../common/index.ts';
+import { copyChunks, eachChunk } from '../../common/checked_file.ts';
+import type { FileFacts } from '../../common/checked_file.ts';
 import { withBucketLock } from './bucket_lock.ts';
 import { checkKey, expectedIn } from './key.ts';
 import { LOCK_WAIT_MS } from './storage.ts';

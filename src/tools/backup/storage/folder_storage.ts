@@ -15,19 +15,19 @@ import {
   resolvePlace,
 } from '../../../storage/manifest/index.ts';
 import { IllegalArgumentException } from '../../../base/model/index.ts';
-import { Work } from '../../work/index.ts';
+import { Work } from '../../common/index.ts';
 import {
   copyFile,
   eachChunk,
   ensureDurableFolder,
   requireFolder,
   syncFolders,
-} from '../common/checked_file.ts';
-import type { FileFacts } from '../common/checked_file.ts';
-import { BackupException } from '../common/errors.ts';
-import { FileSink, SYNC_OFTEN, replaceFile } from '../common/file_sink.ts';
-import { withLock } from '../common/folder_lock.ts';
-import { newFoldersOf } from '../common/new_folders.ts';
+} from '../../common/checked_file.ts';
+import type { FileFacts } from '../../common/checked_file.ts';
+import { BackupException } from '../../common/errors.ts';
+import { FileSink, SYNC_OFTEN, replaceFile } from '../../common/file_sink.ts';
+import { withLock } from '../../common/folder_lock.ts';
+import { newFoldersOf } from '../../common/new_folders.ts';
 import { checkKey, expectedIn } from './key.ts';
 import { LOCK_WAIT_MS } from './storage.ts';
 import type { BackupStorage, Change, Draft, FoundDraft, Intent, Mirror } from './storage.ts';

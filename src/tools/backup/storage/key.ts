@@ -5,7 +5,7 @@
  *     DEST/.cellar-id    the folder's key: random hex digits, written before its first backup
  */
 import type { Env } from '../../../io/index.ts';
-import { BackupException } from '../common/errors.ts';
+import { BackupException } from '../../common/errors.ts';
 
 export interface ExpectedKeys {
   /** Returns the keys of which the storage must have one. Without any, it is not checked. */

@@ -8,8 +8,8 @@
  * A key is a path below the storage's own, with '/' between its parts.
  */
 import type { ChunkReader, Sink, Versioned } from '../../../io/index.ts';
-import type { Work } from '../../work/index.ts';
-import type { FileFacts } from '../common/checked_file.ts';
+import type { Work } from '../../common/index.ts';
+import type { FileFacts } from '../../common/checked_file.ts';
 
 /**
  * Every method throws IoException if the storage fails, and never reports a failure as an absent

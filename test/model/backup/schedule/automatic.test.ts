@@ -8,7 +8,7 @@ import {
 import { chainOf } from '../../../../src/tools/backup/chain/chains.ts';
 import { takeBackup } from '../../../../src/tools/backup/create/create_backup.ts';
 import { sourceOf } from '../../../../src/tools/backup/create/source.ts';
-import { exportTables, importTables } from '../../../../src/tools/transfer/index.ts';
+import { exportTables, importTables } from '../../../../src/tools/export/index.ts';
 import { judgeHealth } from '../../../../src/server/metrics/health.ts';
 import { copyTree } from '../../../support/copy_tree.ts';
 import { DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';

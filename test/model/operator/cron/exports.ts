@@ -4,7 +4,7 @@
  * needs a reason, and no job warns.
  */
 import { openEmbedded } from '../../../../src/embedded/index.ts';
-import type { ExportManifest } from '../../../../src/tools/transfer/index.ts';
+import type { ExportManifest } from '../../../../src/tools/export/index.ts';
 import { DAY, OPTIONS } from '../weeks/site.ts';
 import { check } from '../world.ts';
 import type { Shop } from './shop.ts';

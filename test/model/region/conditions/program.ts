@@ -5,7 +5,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { makeFilter } from '../../../../src/base/filter/build.ts';
 import * as filters from '../../../../src/base/filter/builders.ts';
-import { typedTable } from '../../../../src/base/records/typed_table.ts';
+import { typedTable } from '../../../../src/records/typed_table.ts';
 import { seeded } from '../../../../src/io/index.ts';
 import { codecs } from '../../../../src/base/model/index.ts';
 import { TestMachine } from '../../../../src/testing/test_machine.ts';

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { expect, test, vi } from 'vitest';
-import type { GatewayLimits } from '../../../../src/protocol/gateway/index.ts';
+import type { GatewayLimits } from '../../../../src/server/gateway/index.ts';
 import type { Scanner } from '../../../../src/base/model/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import {
@@ -15,7 +15,7 @@ import {
   cellSet,
   cellsOf,
   startRest,
-} from '../../../unit/protocol/gateway/rest/support.ts';
+} from '../../../unit/server/gateway/rest/support.ts';
 
 type Rest = Awaited<ReturnType<typeof startRest>>;
 

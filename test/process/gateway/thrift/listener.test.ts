@@ -12,8 +12,8 @@ import {
   BUFFERED_BINARY,
   ThriftClient,
   encodeCall,
-} from '../../../unit/protocol/gateway/thrift/client.ts';
-import { put, served } from '../../../unit/protocol/gateway/thrift/support.ts';
+} from '../../../unit/server/gateway/thrift/client.ts';
+import { put, served } from '../../../unit/server/gateway/thrift/support.ts';
 
 const CLI = path.resolve(import.meta.dirname, '../../../../dist/cli/main.cjs');
 const FRAMED = { protocol: 'binary', isFramed: true } as const;

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { ApiClient, RemoteTransactions } from '../../../../src/protocol/client/txn/index.ts';
+import { ApiClient, RemoteTransactions } from '../../../../src/client/http/index.ts';
 import { restoreBackup } from '../../../../src/tools/backup/index.ts';
 import { plainOf } from '../../../../src/base/codec/index.ts';
 import { openEmbedded } from '../../../../src/embedded/index.ts';

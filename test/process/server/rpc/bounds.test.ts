@@ -1,7 +1,7 @@
 /** Small requests that ask for much. */
 import { expect, test } from 'vitest';
 import { LogFailedException } from '../../../../src/storage/wal/index.ts';
-import { ProtoReader, compressorOf, readGet } from '../../../../src/protocol/wire/index.ts';
+import { ProtoReader, compressorOf, readGet } from '../../../../src/protocol/hbase/index.ts';
 import { batchOf, tally } from '../../../unit/server/rpc/batches.ts';
 import { FrameClient, requestFrame } from '../../../unit/server/rpc/frame_client.ts';
 import {

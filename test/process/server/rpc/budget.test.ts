@@ -1,6 +1,6 @@
 /** The budget that all connections share: turns for requests, and no room for stalled clients. */
 import { expect, test, vi } from 'vitest';
-import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
+import { RequestMemory } from '../../../../src/server/memory/index.ts';
 import { ByteRows } from '../../../../src/core/engine/write/rows.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import { TrafficBudget } from '../../../../src/server/rpc/budget.ts';

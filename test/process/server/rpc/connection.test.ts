@@ -7,7 +7,7 @@ import { u32 } from '../../../../src/base/cell/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import type { RpcLimits, RunningServer } from '../../../../src/server/index.ts';
 import { RpcConnection } from '../../../../src/server/rpc/connection.ts';
-import { ProtoReader, compressorOf } from '../../../../src/protocol/wire/index.ts';
+import { ProtoReader, compressorOf } from '../../../../src/protocol/hbase/index.ts';
 import {
   FrameClient,
   RemoteError,

@@ -1,6 +1,6 @@
 /** Pages that are read before they are asked for: no client can tell, and their memory is bounded. */
 import { expect, test } from 'vitest';
-import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
+import { RequestMemory } from '../../../../src/server/memory/index.ts';
 import { READY } from '../../../../src/base/cell/index.ts';
 import { seeded } from '../../../../src/io/index.ts';
 import { normalizeScan } from '../../../../src/base/model/index.ts';

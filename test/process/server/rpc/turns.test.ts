@@ -1,12 +1,12 @@
 /** Long requests run in parts, one in each turn of the event loop, with unchanged results. */
 import { expect, test, vi } from 'vitest';
-import { connect } from '../../../../src/protocol/client/index.ts';
+import { connect } from '../../../../src/client/index.ts';
 import { Caller, EmbeddedTable } from '../../../../src/core/engine/index.ts';
-import { GETS_AT_ONCE_MAX } from '../../../../src/base/front/index.ts';
-import { VALUES_PER_TURN } from '../../../../src/server/extension/messages.ts';
+import { GETS_AT_ONCE_MAX } from '../../../../src/base/calls/index.ts';
+import { VALUES_PER_TURN } from '../../../../src/server/cellar/messages.ts';
 import { ACTIONS_PER_TURN } from '../../../../src/server/rpc/turns.ts';
-import { ValueReader } from '../../../../src/protocol/wire/extension/index.ts';
-import { ResultWriter } from '../../../../src/protocol/wire/index.ts';
+import { ValueReader } from '../../../../src/protocol/cellar/index.ts';
+import { ResultWriter } from '../../../../src/protocol/hbase/index.ts';
 import { batchOf, tally } from '../../../unit/server/rpc/batches.ts';
 import { nested } from '../../../unit/server/rpc/messages.ts';
 import { served } from '../../../unit/server/rpc/served.ts';

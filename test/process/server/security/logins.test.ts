@@ -1,7 +1,7 @@
 /** Commands beside a server with users: each refusal names its own remedy, and that remedy works. */
 import { chmodSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { connect } from '../../../../src/protocol/client/index.ts';
+import { connect } from '../../../../src/client/index.ts';
 import { runCommand } from '../../../support/beside.ts';
 import { ROOT } from '../../../support/pages.ts';
 import { scratchFolder, serve, start } from '../../../support/processes.ts';

@@ -1,7 +1,7 @@
 /** Password hashes, the config file's users, the RPC tunnel and pages of other origins. */
 import { describe, expect, test } from 'vitest';
 import { readConfig } from '../../../../src/cli/server/config_file.ts';
-import { connect, connectOverHttp } from '../../../../src/protocol/client/index.ts';
+import { connect, connectOverHttp } from '../../../../src/client/index.ts';
 import { Authenticator } from '../../../../src/server/http/api/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import { CliHarness } from '../../../support/cli.ts';

@@ -1,6 +1,6 @@
 /** The feed of one table and prefix, and that of a store in memory. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { selectRows } from '../../../../src/base/front/index.ts';
+import { selectRows } from '../../../../src/base/calls/index.ts';
 import { connect, open, startServer } from '../../../../src/index.ts';
 import { TestClock, storeFixture } from '../../../../src/testing/index.ts';
 

@@ -1,7 +1,7 @@
 /** The OpenAPI document against the registered routes and against real responses. */
 import { fastify } from 'fastify';
 import { expect, onTestFinished, test } from 'vitest';
-import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
+import { RequestMemory } from '../../../../src/server/memory/index.ts';
 import { Fixtures, openEmbedded } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { HttpServer } from '../../../../src/server/http/app.ts';

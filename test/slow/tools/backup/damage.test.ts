@@ -12,7 +12,7 @@ import {
   restoreIntoServer,
   verifyBackups,
 } from '../../../../src/tools/backup/index.ts';
-import { exportTables } from '../../../../src/tools/transfer/index.ts';
+import { exportTables } from '../../../../src/tools/export/index.ts';
 import { openEngine } from '../../../../src/core/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../src/core/engine/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';

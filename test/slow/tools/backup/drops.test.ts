@@ -4,8 +4,8 @@ import { listDrops } from '../../../../src/core/engine/index.ts';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { deleteBackups, mergeBackups } from '../../../../src/tools/backup/index.ts';
 import { planRestore, restoreBackup } from '../../../../src/tools/backup/index.ts';
-import { decodeSealed, encodeSealed } from '../../../../src/tools/backup/common/sealed_json.ts';
-import { openReadOnly } from '../../../../src/tools/transfer/index.ts';
+import { decodeSealed, encodeSealed } from '../../../../src/tools/common/sealed_json.ts';
+import { openReadOnly } from '../../../../src/tools/export/index.ts';
 import { CliHarness, words } from '../../../support/cli.ts';
 import { Site, TO } from '../../../support/scheduled.ts';
 

@@ -12,7 +12,7 @@ import {
   type BackupOptions,
   type RestoreOptions,
 } from '../../../../src/tools/backup/index.ts';
-import { openReadOnly, withLogSource } from '../../../../src/tools/transfer/index.ts';
+import { openReadOnly, withLogSource } from '../../../../src/tools/export/index.ts';
 import { writeBackup } from '../../../support/backup_manifest.ts';
 import { recordOf } from '../../../../src/tools/backup/create/classify.ts';
 import { openEmbedded, type StoreConnection } from '../../../../src/embedded/index.ts';

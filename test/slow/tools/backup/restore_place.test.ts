@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { buildAside } from '../../../../src/tools/backup/common/store_place.ts';
+import { buildAside } from '../../../../src/tools/common/store_place.ts';
 import { restoreBackup } from '../../../../src/tools/backup/restore/restore.ts';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { IoException, realEnv } from '../../../../src/io/index.ts';

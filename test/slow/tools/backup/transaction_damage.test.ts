@@ -10,7 +10,7 @@ import type { BackedFile, BackupBody } from '../../../../src/tools/backup/chain/
 import { readBackup, writeBackup } from '../../../support/backup_manifest.ts';
 import { CorruptionException } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
-import { LEDGER_TABLE } from '../../../../src/core/txn/index.ts';
+import { LEDGER_TABLE } from '../../../../src/core/two_phase/index.ts';
 import { codeOf } from '../../../support/transactions.ts';
 import { judge, linesOf, onLife, openAt } from '../../../support/backup_life.ts';
 import type { Life } from '../../../support/backup_life.ts';

@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KeyText } from '../../../../src/base/model/index.ts';
-import { orderedKey } from '../../../../src/base/model/records/index.ts';
+import { orderedKey } from '../../../../src/records/types/index.ts';
 import { PARTS, valuesOf } from '../../../support/key_parts.ts';
 
 test.each(PARTS)('a key with a part of type %s can be typed back', async (part) => {

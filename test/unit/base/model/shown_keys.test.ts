@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { afterPrefix } from '../../../../src/base/cell/index.ts';
 import { shownKey, shownPrefix } from '../../../../src/base/model/index.ts';
-import { RecordSchema } from '../../../../src/base/records/record_schema.ts';
+import { RecordSchema } from '../../../../src/records/record_schema.ts';
 import { codecs, orderedKey } from '../../../../src/index.ts';
 
 test.each([

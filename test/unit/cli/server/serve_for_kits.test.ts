@@ -1,7 +1,7 @@
 /** `serve` as the kits run it: its ports, warnings and clock, and the classes that it loads. */
 import { createServer } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { connect } from '../../../../src/protocol/client/index.ts';
+import { connect } from '../../../../src/client/index.ts';
 import { processHost, serveCommand } from '../../../../src/cli/server/serve.ts';
 import { openForServe } from '../../../../src/cli/server/store.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';

@@ -1,10 +1,10 @@
 /** What clients are told can be set while the server runs, over HTTP. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ApiClient } from '../../../../src/protocol/client/txn/index.ts';
+import { ApiClient } from '../../../../src/client/http/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { advertiseAt, parseHostPort, startServer } from '../../../../src/server/index.ts';
 import type { RunningServer } from '../../../../src/server/index.ts';
-import { decodeServerName } from '../../../../src/protocol/wire/index.ts';
+import { decodeServerName } from '../../../../src/protocol/hbase/index.ts';
 import { FrameClient } from '../rpc/frame_client.ts';
 
 let server: RunningServer;

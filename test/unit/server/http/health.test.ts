@@ -4,7 +4,7 @@ import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import type { SimFs } from '../../../../src/io/index.ts';
 import { RequestLog } from '../../../../src/server/metrics/request_log.ts';
-import { MessageWriter } from '../../../../src/protocol/wire/index.ts';
+import { MessageWriter } from '../../../../src/protocol/hbase/index.ts';
 import { FrameClient } from '../rpc/frame_client.ts';
 import { capturedLog, serverWithTable } from '../../../support/security.ts';
 import { served } from './served.ts';

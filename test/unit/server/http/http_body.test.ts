@@ -2,11 +2,11 @@
 import { PassThrough } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
+import { RequestMemory } from '../../../../src/server/memory/index.ts';
 import { BODIES_BYTES_MAX, UnreadBody, bodyOf } from '../../../../src/server/http/api/body.ts';
 import { streamLoad } from '../../../../src/server/http/api/load_bodies.ts';
 import { readWholeBody } from '../../../../src/server/http/body_reader.ts';
-import type { LoadStream } from '../../../../src/core/txn/index.ts';
+import type { LoadStream } from '../../../../src/core/two_phase/index.ts';
 
 const requestOf = (stream: PassThrough, memory: RequestMemory) => ({
   body: new UnreadBody(stream, memory.pool('json', BODIES_BYTES_MAX).hold()),

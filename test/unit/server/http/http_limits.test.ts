@@ -4,7 +4,7 @@ import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
+import { RequestMemory } from '../../../../src/server/memory/index.ts';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { HTTP_LIMITS, startServer } from '../../../../src/server/index.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { connect } from '../../../../src/protocol/client/index.ts';
+import { connect } from '../../../../src/client/index.ts';
 import { renderMetrics } from '../../../../src/server/metrics/metric.ts';
 import { requestMetrics } from '../../../../src/server/metrics/request_metrics.ts';
 import { storeMetrics } from '../../../../src/server/metrics/store_metrics.ts';

@@ -1,6 +1,6 @@
 /** A program that uses `open` stays the only writer: each call is classed as allowed or refused. */
 import { expect, test } from 'vitest';
-import { METHODS } from '../../../../src/server/extension/methods.ts';
+import { METHODS } from '../../../../src/server/cellar/methods.ts';
 import { checkCommandCall } from '../../../../src/server/local/command_calls.ts';
 import { CONTROLS } from '../../../../src/server/local/controls.ts';
 import { TASKS } from '../../../../src/tools/tasks/index.ts';

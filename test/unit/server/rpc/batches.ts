@@ -1,6 +1,6 @@
 /** Batches of one region: their requests, and what became of their actions. */
-import { ProtoReader } from '../../../../src/protocol/wire/index.ts';
-import type { ProtoWriter } from '../../../../src/protocol/wire/index.ts';
+import { ProtoReader } from '../../../../src/protocol/hbase/index.ts';
+import type { ProtoWriter } from '../../../../src/protocol/hbase/index.ts';
 import { fieldsOf, message, nested, region } from './messages.ts';
 
 /** A MultiRequest for the region of this name. */

@@ -4,7 +4,7 @@ import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import type { RunningServer } from '../../../../src/server/index.ts';
-import type { ProtoWriter } from '../../../../src/protocol/wire/index.ts';
+import type { ProtoWriter } from '../../../../src/protocol/hbase/index.ts';
 import { FrameClient } from './frame_client.ts';
 import type { Answer } from './frame_client.ts';
 import {

@@ -2,7 +2,7 @@
 import { createServer } from 'node:net';
 import type { AddressInfo, Server } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { RequestMemory } from '../../../../src/protocol/budget/index.ts';
+import { RequestMemory } from '../../../../src/server/memory/index.ts';
 import { SILENT } from '../../../../src/core/engine/logger.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { RpcServer } from '../../../../src/server/rpc/rpc_server.ts';

@@ -2,7 +2,7 @@
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { u32 } from '../../../../src/base/cell/index.ts';
-import { Fields, ProtoReader, ProtoWriter } from '../../../../src/protocol/wire/index.ts';
+import { Fields, ProtoReader, ProtoWriter } from '../../../../src/protocol/hbase/index.ts';
 
 export interface Answer {
   readonly message: Uint8Array;

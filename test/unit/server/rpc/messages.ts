@@ -7,7 +7,7 @@ import {
   u64,
   writeKeyValue,
 } from '../../../../src/base/cell/index.ts';
-import { ProtoReader, ProtoWriter } from '../../../../src/protocol/wire/index.ts';
+import { ProtoReader, ProtoWriter } from '../../../../src/protocol/hbase/index.ts';
 
 const utf8 = (text: string): Buffer => Buffer.from(text, 'utf8');
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
-import { CellBlock, ProtoReader, readMutation } from '../../../../src/protocol/wire/index.ts';
+import { CellBlock, ProtoReader, readMutation } from '../../../../src/protocol/hbase/index.ts';
 import { contentOf } from '../../../support/transactions.ts';
 import {
   DELETE,

@@ -1,6 +1,6 @@
 /** Requests as Java clients 1.4 to 2.2 serialize them, with the responses of Apache HBase 2.6.3. */
 import { expect, test } from 'vitest';
-import { Fields } from '../../../../src/protocol/wire/index.ts';
+import { Fields } from '../../../../src/protocol/hbase/index.ts';
 import { PUT, cellTexts, filter, message, nested, openScan, region } from './messages.ts';
 import { writeCondition, writeMutation } from './messages.ts';
 import { served } from './served.ts';

@@ -1,6 +1,6 @@
 /** How scans count bytes, rows and cells. Expected values are those of Apache HBase 2.6.3. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Fields } from '../../../../src/protocol/wire/index.ts';
+import { Fields } from '../../../../src/protocol/hbase/index.ts';
 import { binaryComparator, filter, message, nested } from './messages.ts';
 import { nextScan, openScan, scanAnswer } from './messages.ts';
 import { served } from './served.ts';

@@ -1,13 +1,13 @@
 /** `allowedPaths` on the real disk, and each way in which a request names a path. */
 import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { connect } from '../../../../src/protocol/client/index.ts';
+import { connect } from '../../../../src/client/index.ts';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { OWN_PEER, realEnv } from '../../../../src/io/index.ts';
 import { AllowedPaths } from '../../../../src/server/access/allowed_paths.ts';
 import { startServer, startServerWith } from '../../../../src/server/index.ts';
 import type { RunningServer } from '../../../../src/server/index.ts';
-import { MessageWriter } from '../../../../src/protocol/wire/index.ts';
+import { MessageWriter } from '../../../../src/protocol/hbase/index.ts';
 import { FrameClient } from '../rpc/frame_client.ts';
 import { scratchFolder, serverWithTable } from '../../../support/security.ts';
 

@@ -3,10 +3,10 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
-import { openSource, readCells } from '../../../../src/tools/transfer/formats/import_source.ts';
+import { openSource, readCells } from '../../../../src/tools/export/formats/import_source.ts';
 import { HFileWriter } from '../../../../src/storage/hfile/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
-import { MessageWriter } from '../../../../src/protocol/wire/index.ts';
+import { MessageWriter } from '../../../../src/protocol/hbase/index.ts';
 import { TRAILER_SIZE } from '../../../../src/storage/hfile/metadata.ts';
 
 const GOLDEN = `${import.meta.dirname}/../../../support/golden/hbase_folders`;

@@ -1,6 +1,6 @@
 /** The lease protocol, with clocks that the test sets and a table that loses and delays writes. */
 import { afterEach, expect, test } from 'vitest';
-import { OutcomeUnknownException } from '../../../../src/protocol/client/index.ts';
+import { OutcomeUnknownException } from '../../../../src/client/index.ts';
 import { open } from '../../../../src/index.ts';
 import type { PortableTable } from '../../../../src/index.ts';
 import { SeededRandom, memoryEnv } from '../../../../src/io/index.ts';

@@ -1,6 +1,6 @@
 /** The HTTP side of an oracle that fails over, with its servers in this process. */
 import { afterEach, expect, test, vi } from 'vitest';
-import { connect } from '../../../../src/protocol/client/index.ts';
+import { connect } from '../../../../src/client/index.ts';
 import { realEnv, startServer } from '../../../../src/index.ts';
 import { startTsoServer } from '../../../../src/server/index.ts';
 import type { TsoServerOptions } from '../../../../src/server/tso/server.ts';

@@ -1,6 +1,6 @@
 /** The log is given up while somebody comes to need it; two stores change while they are compared. */
 import { expect, test } from 'vitest';
-import { diffStores } from '../../../../src/tools/transfer/index.ts';
+import { diffStores } from '../../../../src/tools/export/index.ts';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { onStore } from '../../../support/transactions.ts';

@@ -5,7 +5,7 @@ import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import { remove } from '../../../../src/storage/manifest/index.ts';
 import { deleteBackups, listBackups, restoreBackup } from '../../../../src/tools/backup/index.ts';
-import { exportTables, importTables } from '../../../../src/tools/transfer/index.ts';
+import { exportTables, importTables } from '../../../../src/tools/export/index.ts';
 import { copyTree, treeOf } from '../../../support/copy_tree.ts';
 import { INCREMENTAL } from '../../../support/races.ts';
 import { SMALL, onStore } from '../../../support/transactions.ts';

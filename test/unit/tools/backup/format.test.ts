@@ -1,7 +1,7 @@
 /** JSON of manifests: nothing is taken for something else. */
 import { expect, test } from 'vitest';
 import { plainOf, richOf } from '../../../../src/base/codec/index.ts';
-import { decodeSealed, encodeSealed } from '../../../../src/tools/backup/common/sealed_json.ts';
+import { decodeSealed, encodeSealed } from '../../../../src/tools/common/sealed_json.ts';
 
 test.each([
   [5n],

@@ -11,7 +11,7 @@ import {
   restoreBackup,
   verifyBackups,
 } from '../../../../src/tools/backup/index.ts';
-import { openReadOnly } from '../../../../src/tools/transfer/index.ts';
+import { openReadOnly } from '../../../../src/tools/export/index.ts';
 import type { BackupOptions } from '../../../../src/tools/backup/index.ts';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';

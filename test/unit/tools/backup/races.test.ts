@@ -1,7 +1,7 @@
 /** Backups, exports, the feed and transactions, each stopped at the worst place while the store changes under it. */
 import { describe, expect, test, vi } from 'vitest';
 import { createBackup } from '../../../../src/tools/backup/index.ts';
-import { exportTables, forkStore } from '../../../../src/tools/transfer/index.ts';
+import { exportTables, forkStore } from '../../../../src/tools/export/index.ts';
 import type { Change } from '../../../../src/base/model/change.ts';
 import { changesOf } from '../../../../src/core/feed/change_feed.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';

@@ -1,6 +1,6 @@
 /** Public reports about exports and transactions: those that no other test is about. */
 import { expect, test } from 'vitest';
-import { exportTables, importTables } from '../../../../src/tools/transfer/index.ts';
+import { exportTables, importTables } from '../../../../src/tools/export/index.ts';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import type { Cell, Connection } from '../../../../src/base/model/index.ts';

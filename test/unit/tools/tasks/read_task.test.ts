@@ -1,7 +1,7 @@
 /** Reads as tasks end when they are to stop, also where one region is large and nothing of it is found. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { diffMoments, exportTables } from '../../../../src/tools/transfer/index.ts';
-import { InterruptedIOException, Work } from '../../../../src/tools/work/index.ts';
+import { diffMoments, exportTables } from '../../../../src/tools/export/index.ts';
+import { InterruptedIOException, Work } from '../../../../src/tools/common/index.ts';
 import { runTask } from '../../../../src/tools/tasks/index.ts';
 import type { Task } from '../../../../src/tools/tasks/index.ts';
 import { openEngine } from '../../../../src/core/engine/index.ts';

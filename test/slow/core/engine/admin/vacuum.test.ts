@@ -1,6 +1,6 @@
 /** `admin.vacuum`, judged by a search of every file for a deleted key and value. */
 import { describe, expect, test } from 'vitest';
-import { openReadOnly } from '../../../../../src/tools/transfer/index.ts';
+import { openReadOnly } from '../../../../../src/tools/export/index.ts';
 import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../../../src/io/index.ts';

@@ -1,6 +1,6 @@
 /** A write meets the step of a build at each point where the step holds no lock. */
 import { describe, expect, test, vi } from 'vitest';
-import { verifyIndex } from '../../../../../src/base/records/index.ts';
+import { verifyIndex } from '../../../../../src/records/index.ts';
 import { DuplicateValueException, codecs, declareTable } from '../../../../../src/index.ts';
 import { TestMachine } from '../../../../../src/testing/index.ts';
 

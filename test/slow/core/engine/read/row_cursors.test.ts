@@ -1,7 +1,7 @@
 /** Plain and typed reads of the newest version answer as a sorted map does, wherever a row lies. */
 import { afterEach, expect, test, vi } from 'vitest';
 import { openEngine } from '../../../../../src/core/engine/index.ts';
-import { typedTable } from '../../../../../src/base/records/typed_table.ts';
+import { typedTable } from '../../../../../src/records/typed_table.ts';
 import { memoryEnv, seeded } from '../../../../../src/io/index.ts';
 import { codecs } from '../../../../../src/base/model/index.ts';
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { Caller } from '../../../../../src/core/engine/index.ts';
 import { TURN_LEASE_MS_MIN } from '../../../../../src/core/engine/commit/turns.ts';
-import { toTransact } from '../../../../../src/base/front/index.ts';
+import { toTransact } from '../../../../../src/base/calls/index.ts';
 import { onStore } from '../../../../support/transactions.ts';
 import { expectMistakes } from '../../../../support/mistakes.ts';
 

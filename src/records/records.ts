@@ -1,0 +1,100 @@
+/** The state that all views of one typed table share. */
+import type { DescribedPolicies, RecordKind } from '../base/calls/index.ts';
+import {
+  RecordNotFoundException,
+  toArgumentBytes,
+  toRow,
+  type Bytes,
+} from '../base/model/index.ts';
+import { preparedSpecOf } from '../base/model/read_spec.ts';
+import { shownRecord } from '../base/model/shown_keys.ts';
+import { ownRow } from '../base/mutation/index.ts';
+import type { ExpiryRule } from './expiry/expiry_rule.ts';
+import type { KnownIndexes } from './indexes/known_indexes.ts';
+import { RecordPresence } from './record_presence.ts';
+import { RecordReads } from './record_reads.ts';
+import type { RecordSchema } from './record_schema.ts';
+import { RecordWrites } from './record_writes.ts';
+
+/** The state that `declareTable` gives a handle. */
+interface Declared {
+  /** On Apache HBase, the gets of a transaction take no filter. */
+  readonly isOnHBase: boolean;
+  /** Null for a table that was not declared. */
+  readonly indexes: KnownIndexes | null;
+  /** Null if each value expires alone. */
+  readonly expiry: ExpiryRule | null;
+  /** The result of `neededColumns`. */
+  readonly needed: readonly string[];
+  /** Has the split policy, for a table that does not know its own. */
+  readonly policies: DescribedPolicies | null;
+}
+
+export interface Records extends Declared {
+  readonly schema: RecordSchema;
+  readonly reads: RecordReads;
+  readonly writes: RecordWrites;
+  /** Null if a column's name is invalid. That fails only the reads that select it. */
+  readonly kind: RecordKind | null;
+  /** A needed field that the declaration leaves out. If there is one, no write creates a record. */
+  readonly omitted: string | null;
+  /** How a write finds its record: as `schema.presence` and `kind` do, or else by `needed`. */
+  readonly presence: RecordPresence;
+  readonly writeKind: RecordKind | null;
+  /** Whether an increment needs an existing record. */
+  readonly guardsIncrement: boolean;
+  /** Returns the maker of the error for an absent record. The caller may reuse the row's bytes. */
+  readonly notFound: (row: Bytes) => () => Error;
+}
+
+const UNDECLARED: Declared = {
+  isOnHBase: false,
+  indexes: null,
+  expiry: null,
+  needed: [],
+  policies: null,
+};
+
+export function recordsOf(schema: RecordSchema, declared: Declared = UNDECLARED): Records {
+  const { needed } = declared;
+  const reads = new RecordReads(schema);
+  const writes = new RecordWrites(schema, declared.expiry);
+  const column = needed.find((one) => !schema.columns.includes(one));
+  const omitted = column?.slice(column.indexOf(':') + 1) ?? null;
+  const presence = omitted === null ? schema.presence : new RecordPresence(needed, needed);
+  const refusal = (row: Bytes): Error =>
+    new RecordNotFoundException(
+      `Cannot change record ${shownRecord(schema.table, toRow(row))}: it does not exist. ${remedyFor(omitted)}`,
+    );
+  const spec = preparedSpecOf(schema.columns);
+  const kind: RecordKind | null = spec
+    ? {
+        test: schema.presence.test,
+        spec,
+        decode: reads.plan(undefined).decoder.toValues,
+        ownRow: schema.key === undefined ? ownRow : toRow,
+        refusal,
+      }
+    : null;
+  return {
+    schema,
+    reads,
+    writes,
+    kind,
+    omitted,
+    presence,
+    writeKind: omitted === null ? kind : kind && { ...kind, test: presence.test },
+    guardsIncrement: presence.required.length > 0,
+    notFound(row) {
+      const key = typeof row === 'string' ? row : Buffer.from(toArgumentBytes(row, 'Row'));
+      return () => refusal(key);
+    },
+    ...declared,
+  };
+}
+
+/** Returns how to create a record, as a sentence. */
+export const remedyFor = (omitted: string | null): string =>
+  omitted === null
+    ? 'To create it, use put'
+    : `This declaration cannot create it, because it leaves out the required field ${omitted}. Declare that field too: as required or, to stop requiring it, as optional`;

@@ -1,0 +1,396 @@
+/** Tables whose rows are objects: each property has a column and a codec, and its type is inferred. */
+import { shortLived } from '../io/index.ts';
+import type {
+  CheckAndMutateResult,
+  GroupTransaction,
+  OperationOutcome,
+} from '../base/model/api.ts';
+import type { PortableConnection, Table, TransactTarget } from '../base/model/api.ts';
+import { saveColumnTypes } from '../base/model/saved_types/save.ts';
+import { ALL_OUTCOMES, batchWith } from '../base/model/conveniences.ts';
+import { IllegalArgumentException } from '../base/model/errors.ts';
+import { canonicalTableName } from '../base/model/names.ts';
+import { refuseOptions } from '../base/model/option_rules.ts';
+import { normalizeRead } from '../base/model/read_spec.ts';
+import type {
+  Bytes,
+  DeleteSpec,
+  Mutation,
+  MutationOptions,
+  Operation,
+} from '../base/model/requests.ts';
+import type { TransactTable, WideTransaction } from '../base/model/transactions.ts';
+import { checkOptionNames, requireObject, toArgumentBytes } from '../base/model/values.ts';
+import type { OrderedKey } from './types/ordered_key.ts';
+import { RECORD_WRITERS, type RecordChange } from '../base/model/saved_types/record_encoder.ts';
+import type { TypedSource, TypedTable, TypedView } from './types/typed_api.ts';
+import type { ColumnCodecs } from './types/typed_requests.ts';
+import type { TypedTransaction } from './types/typed_transaction.ts';
+import { isErasingTtl } from '../base/mutation/index.ts';
+import { withRecordExpiry, type ExpiringWriter } from './expiry/expiring_table.ts';
+import { expiringTransaction } from './expiry/expiring_transaction.ts';
+import { withoutCreation } from './existing_records.ts';
+import { withMaintainedWrites, withoutIndexedWrites } from './indexes/hbase_indexes.ts';
+import { refuseUnsetBounds } from './key_range.ts';
+import { withLaterMapsEmpty } from './past_maps.ts';
+import { mutateRecords, runBatch } from './record_batch.ts';
+import { tableReader, transactionReader } from './record_reader.ts';
+import { RecordSchema } from './record_schema.ts';
+import { recordsOf, type Records } from './records.ts';
+import { checkTypedTs } from './typed_times.ts';
+import { exactly } from '../base/mutation/index.ts';
+import { mistakesOf } from '../base/model/mistakes.ts';
+import { naming, namingAsync, namingTable, noteKey } from '../base/model/shown_keys.ts';
+import { followView, ownHandle } from '../base/calls/beside_tx.ts';
+import { checkSelectorsIn } from '../base/calls/selectors.ts';
+import { namingOperation } from '../base/calls/watched_promise.ts';
+import { withSummary } from '../base/calls/summary.ts';
+import { checkDelete } from '../base/calls/table_methods.ts';
+import { IS_WHOLE_KEY, isBareTarget } from '../base/calls/transact_options.ts';
+import { PARTS, WRITE_IF_FOUND, partsOf, shortcutOf } from '../base/calls/transaction_table.ts';
+import type { GuardedWrite, GuardingTable } from '../base/calls/index.ts';
+
+const OPTION_NAMES: ReadonlySet<string> = new Set(['key']);
+
+/**
+ * Returns a view of a table that encodes and decodes these columns, and reads no others. The table
+ * may be that of a connection, a transaction or a pin. With `key`, rows are named by their parts.
+ * Throws IllegalArgumentException for a name without a colon, or a value that is no codec.
+ */
+export function typedTable<C extends ColumnCodecs, K = Bytes, T extends TypedSource = Table>(
+  table: T,
+  columns: C,
+  options: { readonly key?: OrderedKey<K> } = {},
+): TypedView<C, K, T> {
+  checkOptionNames(options, OPTION_NAMES, 'typedTable');
+  // `viewOf` refuses a table that is no object. A program's wrapper may lack the name.
+  const name = (table as Partial<Table> | null)?.name ?? 'without a name';
+  const records = recordsOf(new RecordSchema(name, columns, options.key));
+  return viewOf(table, records) as TypedView<C, K, T>;
+}
+
+function viewOf(table: TypedSource, records: Records): unknown {
+  requireObject(table, 'The table of typedTable');
+  return 'check' in table
+    ? transactionView(table as GroupTransaction, records)
+    : tableView(table as Table, records);
+}
+
+type Transaction = TypedTransaction<ColumnCodecs, unknown>;
+type WriteName = 'put' | 'update' | 'replace' | 'delete' | 'increment';
+/** The methods `Names` of a view. The types of their results depend on the caller's fields. */
+type Methods<View, Names extends keyof View> = {
+  [N in Names]: View[N] extends (...args: infer A) => unknown ? (...args: A) => unknown : never;
+};
+type TableMethods = Methods<
+  TypedTable<ColumnCodecs, unknown>,
+  WriteName | 'deleteRange' | 'batch' | 'mutateRows' | 'transact' | 'within' | 'saveTypes'
+>;
+
+/** Returns a typed table. */
+export function tableView(table: Table, records: Records): TableMethods {
+  const { schema, indexes } = records;
+  const writable = (): Table => writableTable(table, records);
+  noteKey(table, schema.table);
+  const named = <T>(call: () => Promise<T>): Promise<T> => namingAsync(schema.table, call);
+  const view: TableMethods = {
+    ...tableReader(table, records),
+    ...rowWriter(table, records),
+    deleteRange: (range, ...rest: []) =>
+      named(() => {
+        refuseUnsetBounds(range);
+        return writable().deleteRange(schema.toRange(range)!, ...rest);
+      }),
+    batch: (operations, options) =>
+      named(() =>
+        batchWith(options, () =>
+          runBatch(table, records, operations, (all) => sendBatch(table, records, all)),
+        ),
+      ),
+    mutateRows: (operations, options) =>
+      named(() => mutateRecords(writable(), records, operations, options)),
+    transact: (target, work, options) => transactOn(table, records, target, work, options),
+    within(scope: object, surplus?: unknown) {
+      refuseOptions('within', surplus);
+      const source = tableIn(scope, table.name);
+      const own = 'admin' in scope ? indexes?.on(scope as PortableConnection) : undefined;
+      return viewOf(source, own === undefined ? records : { ...records, indexes: own });
+    },
+    async saveTypes(admin, surplus?: unknown) {
+      refuseOptions('saveTypes', surplus);
+      return saveColumnTypes(admin, table.name, new Map(), schema.types());
+    },
+  };
+  followView(view, table, schema);
+  withSummary(view, 'TypedTable', () => ({ name: table.name, fields: [...schema.fields.keys()] }));
+  return view;
+}
+
+/** Returns the writes of one record. Those with a fast path are not async, which would cost further promises. */
+function rowWriter(table: Table, records: Records): Pick<TableMethods, WriteName> {
+  const { schema, reads, writes } = records;
+  const isPlain = records.expiry === null && records.omitted === null;
+  const writeRecord = isPlain ? RECORD_WRITERS.get(table)?.(table) : undefined;
+  const changes = writeRecord && changesOf(records);
+  const writable = (options?: MutationOptions): Table =>
+    writableTable(table, records, options?.ttl !== undefined);
+  const named = <T>(call: () => Promise<T>): Promise<T> => namingAsync(schema.table, call);
+  // A closure in a method would make its fast path allocate the variables that this captures.
+  const whenNamed = <T>(result: Promise<T>): Promise<T> => named(() => result);
+  return {
+    put(row, values, options) {
+      try {
+        const target = writable(options);
+        const key = schema.row(row);
+        if (options !== undefined) checkTypedTs(table, options);
+        const record = writes.ranked(values);
+        const commit = record && options === undefined ? writeRecord?.(key, record) : null;
+        if (commit) return commit;
+        return whenNamed(
+          target.put(key, record?.toValues() ?? writes.putting(values), writes.options(options)),
+        );
+      } catch (error) {
+        return Promise.reject(namingTable(schema.table, error));
+      }
+    },
+    update(given, values, options) {
+      try {
+        const row = schema.row(given);
+        const record = changes && options === undefined ? writes.rankedUpdate(values) : null;
+        const commit = record && writeRecord!(row, record, changes!.update);
+        if (commit) return commit;
+        // The encoded values are passed on, so that a program's codec runs once.
+        const action = record
+          ? [{ put: row, values: record.toValues(), options: {} }]
+          : writes.updating(row, values, options);
+        return whenNamed(changeRecord(writable(options), records, row, action).then(tsoOf));
+      } catch (error) {
+        return Promise.reject(namingTable(schema.table, error));
+      }
+    },
+    replace(given, values, options) {
+      try {
+        const [target, row] = [writable(), schema.row(given)];
+        const record = changes && options === undefined ? writes.rankedReplace(values) : null;
+        const commit = record && writeRecord!(row, record, changes!.replace);
+        if (commit) return commit;
+        const cells = record?.toValues() ?? writes.replacing(values);
+        return whenNamed(target.replace(row, cells, writes.replaceOptions(options)));
+      } catch (error) {
+        return Promise.reject(namingTable(schema.table, error));
+      }
+    },
+    delete: (row, ...rest) =>
+      named(() => writable().delete(schema.row(row), deleteSpecOf(table, records, rest))),
+    increment: (given, record, givenOptions) =>
+      named(async () => {
+        checkTypedTs(table, givenOptions);
+        const options = writes.options(exactly(givenOptions));
+        const [row, amounts] = [schema.row(given), writes.amounts(record, options)];
+        const { result } = await (records.guardsIncrement
+          ? changeRecord(writable(options), records, row, [{ increment: row, amounts, options }])
+          : writable(options).increment(row, amounts, options));
+        return reads.toStored(result);
+      }),
+  };
+}
+
+/** Throws RecordNotFoundException if the row is no record. */
+async function changeRecord(
+  table: Table,
+  records: Records,
+  row: Bytes,
+  action: readonly Mutation[],
+): Promise<CheckAndMutateResult> {
+  const refusal = records.notFound(row);
+  const outcome = await table.checkAndMutate(row, records.presence.condition, action);
+  if (outcome.processed) return outcome;
+  throw refusal();
+}
+
+const tsoOf = ({ tso }: CheckAndMutateResult): bigint => tso!;
+
+const changesOf = ({ kind }: Records): Record<'update' | 'replace', RecordChange> | null =>
+  kind && {
+    update: { method: 'checkAndMutate', spec: kind.test.spec, keeps: kind.test.keeps },
+    replace: { method: 'replace', spec: kind.spec, keeps: null },
+  };
+
+function sendBatch(
+  table: Table,
+  records: Records,
+  operations: readonly Operation[],
+): Promise<OperationOutcome[]> {
+  // The views for indexes and deadlines would report each operation only when it runs.
+  checkSelectorsIn(
+    { mistakes: mistakesOf(table), operation: 'batch', table: table.name },
+    operations,
+  );
+  const hasTtl = records.isOnHBase && operations.some(givesTtl);
+  const target = withLaterMapsEmpty(writableTable(table, records, hasTtl), records.schema);
+  return target.batch(operations, ALL_OUTCOMES);
+}
+
+const givesTtl = (one: Operation): boolean =>
+  'checkAndMutate' in one
+    ? [one.action].flat().some(givesTtl)
+    : isErasingTtl((one as { options?: MutationOptions }).options?.ttl);
+
+function transactOn(
+  table: Table,
+  records: Records,
+  ...[given, work, options]: Parameters<TableMethods['transact']>
+): Promise<unknown> {
+  try {
+    const target = targetOf(records.schema, given);
+    checkWritable(table);
+    // The table refuses work that is no function.
+    if (typeof work !== 'function') return table.transact(target, work, options);
+    const typed = (tx: GroupTransaction): Promise<unknown> =>
+      work(transactionView(tx, records) as Transaction);
+    return table.transact(target, typed, options);
+  } catch (error) {
+    return Promise.reject(namingTable(records.schema.table, error));
+  }
+}
+
+/** Returns the target with its key encoded. The table checks its members. */
+function targetOf(schema: RecordSchema, given: unknown): TransactTarget {
+  const { key } = schema;
+  if (isBareTarget(given)) return schema.bound(given, 'start');
+  const { prefix, region } = given as { prefix?: readonly unknown[]; region?: string };
+  if (key === undefined || prefix === undefined || region !== undefined)
+    return given as TransactTarget;
+  const target = { ...(given as object), prefix: key.prefix(prefix) };
+  return prefix.length < key.parts.length
+    ? target
+    : Object.assign(target, { [IS_WHOLE_KEY]: true });
+}
+
+/** Returns the checked spec of a delete. The views for indexes and deadlines may not pass it on. */
+function deleteSpecOf(
+  table: object,
+  { writes }: Records,
+  [given, ...rest]: readonly [spec?: DeleteSpec | undefined, ...unknown[]],
+): DeleteSpec | undefined {
+  const spec = writes.deleteSpec(given);
+  const call = { mistakes: mistakesOf(table), operation: 'delete', table: (table as Table).name };
+  checkDelete(call, [null, spec, ...rest]);
+  checkTypedTs(table, spec);
+  return spec;
+}
+
+function checkWritable(table: Table): void {
+  if (table.put === undefined)
+    throw new IllegalArgumentException(`Cannot write to table ${table.name} through a pin`);
+}
+
+/** Returns the table whose writes keep indexes and deadlines. Throws IllegalArgumentException on a pin. */
+function writableTable(table: Table, records: Records, hasTtl: boolean = false): Table {
+  checkWritable(table);
+  const { presence, indexes } = records;
+  // Apache HBase erases no overwritten value by itself.
+  const erases = hasTtl && records.isOnHBase && records.expiry === null;
+  const maintained =
+    indexes !== null && (erases || indexes.maintained.length > 0)
+      ? withMaintainedWrites(ownHandle(table), indexes, () => presence.needs)
+      : table;
+  const writer = writerOf(records);
+  const whole = writer === null ? maintained : withRecordExpiry(ownHandle(maintained), writer);
+  return records.omitted === null ? whole : withoutCreation(ownHandle(whole), records);
+}
+
+/** Reports errors as `transactionReader` does. */
+function transactionView(raw: GroupTransaction, records: Records): Methods<Transaction, WriteName> {
+  const { schema, writes, indexes, writeKind: kind } = records;
+  const { table } = schema;
+  const writer = writerOf(records);
+  const whole = writer === null ? raw : expiringTransaction(raw, writer);
+  const tx = indexes?.maintained.length ? withoutIndexedWrites(whole, indexes) : whole;
+  // V8 adds properties one by one several times as fast as it copies them.
+  const view = transactionReader(raw, records) as Methods<Transaction, WriteName>;
+  view.put = shortLived((given, values, options) =>
+    naming(table, () => {
+      if (options !== undefined) checkTypedTs(raw, options);
+      const row = rowToWrite(raw, records, given);
+      const parts = options === undefined && tx === raw ? shortcutOf(raw, 'put') : null;
+      const record = kind && parts && writes.ranked(values);
+      if (record === null) tx.put(row, writes.putting(values), writes.options(options));
+      else parts!.putRecord(row, kind!, record);
+    }),
+  );
+  view.update = shortLived((given, values, options) =>
+    namingOperation(table, () => {
+      const row = schema.row(given);
+      const isPlain = options === undefined && tx === raw && PARTS in raw;
+      const record = kind && isPlain ? writes.rankedUpdate(values) : null;
+      if (record !== null) return partsOf(raw).updateRecord(row, kind!, record);
+      return writeIfFound(tx, records, row, writes.updating(row, values, options));
+    }),
+  );
+  view.replace = shortLived((row, values, options) =>
+    naming(table, () =>
+      tx.replace(
+        rowToWrite(raw, records, row),
+        writes.replacing(values),
+        writes.replaceOptions(options),
+      ),
+    ),
+  );
+  view.delete = shortLived((row, ...rest) =>
+    naming(table, () => tx.delete(schema.row(row), deleteSpecOf(raw, records, rest))),
+  );
+  view.increment = shortLived((given, record, givenOptions) =>
+    namingOperation(table, () => {
+      checkTypedTs(raw, givenOptions);
+      const options = writes.options(exactly(givenOptions));
+      const [row, amounts] = [schema.row(given), writes.amounts(record, options)];
+      const own = typeof row === 'string' ? row : Buffer.from(toArgumentBytes(row, 'Row'));
+      const decodeSums = (sums: bigint[]): unknown => writes.toSums(own, amounts, sums);
+      if (!records.guardsIncrement)
+        return tx
+          .increment(row, amounts, options)
+          .then((named) => decodeSums(Object.values(named)));
+      const mutations = [{ increment: row, amounts, options }];
+      return writeIfFound(tx, records, row, mutations, decodeSums);
+    }),
+  );
+  followView(view, raw as TransactTable, schema);
+  return view;
+}
+
+/** Returns the row of a put or replace. If that must not create its record, the transaction fails without one. */
+function rowToWrite(tx: GroupTransaction, records: Records, key: unknown): Bytes {
+  const row = records.schema.row(key);
+  if (records.omitted === null) return row;
+  const found = writeIfFound(tx, records, row, []);
+  partsOf(tx).list.require(found);
+  return row;
+}
+
+function writeIfFound(
+  tx: GroupTransaction,
+  { schema, writeKind: kind }: Records,
+  row: Bytes,
+  mutations: readonly Mutation[],
+  decodeSums?: GuardedWrite['decodeSums'],
+): Promise<unknown> {
+  // This throws for the invalid name.
+  if (kind === null) normalizeRead({ columns: schema.columns });
+  if (WRITE_IF_FOUND in tx)
+    return (tx as GuardingTable)[WRITE_IF_FOUND]({ row, kind: kind!, mutations, decodeSums });
+  throw new IllegalArgumentException(
+    "Cannot check that a record exists through a wrapper: use the transaction's own table",
+  );
+}
+
+const writerOf = ({ presence, indexes, expiry, omitted }: Records): ExpiringWriter | null =>
+  expiry && { rule: expiry, indexes: indexes!, presence, creates: omitted === null };
+
+function tableIn(scope: object, name: string): TypedSource {
+  requireObject(scope, 'The argument of within');
+  if ('table' in scope) return (scope as WideTransaction).table(name);
+  const table = scope as TransactTable;
+  if ('name' in scope && canonicalTableName(table.name) === canonicalTableName(name)) return table;
+  throw new IllegalArgumentException(`within takes a transaction or a pin that has table ${name}`);
+}

@@ -1,0 +1,227 @@
+/**
+ * One feed for the watches with a `where` that a connection has on one range. It reads the tested
+ * columns of each written row once, and passes the key only to the watches that the row concerns.
+ *
+ * The rows are kept in a chain of batches, in which each watch has a position. A watch is asked about
+ * a row only when it has handled all earlier keys, so it knows whether its reader has that record.
+ */
+import { mapKeyOf } from '../base/cell/index.ts';
+import { interruptible, invariant, nextTurn, realEnv, untilAborted } from '../io/index.ts';
+import type { PortableConnection, PortableTable, StoreStatus } from '../base/model/index.ts';
+import { InterestIndex, concerns, type RowInterest, type WrittenRow } from './watch_interests.ts';
+import { ownTable } from './own_table.ts';
+
+const BATCH_ROWS = 256;
+const BATCH_BYTES = 2 * 1024 * 1024;
+/** If the watches test more keys of one map, it is read whole, which costs less than a seek to each. */
+const MAP_KEYS_MAX = 32;
+/** A watch that is further behind is reset. A row takes about `ROW_BYTES` beside its contents. */
+const BEHIND_BYTES_MAX = 128 * 1024 * 1024;
+const MEMORY_SHARE = 1 / 8;
+const ROW_BYTES = 500;
+const CHECK_BYTES = 64 * 1024;
+/** The work of one turn of the event loop, in tests of a row. A wake-up leads to a read. */
+const TURN_TESTS = 6000;
+const WAKE_TESTS = 200;
+
+/** The rows of a table from `start` up to `stop`, which is exclusive. Empty bytes are no bound. */
+export interface WatchedRows {
+  readonly table: string;
+  readonly start: Uint8Array;
+  readonly stop: Uint8Array;
+}
+
+/** The methods that a connection has for a watch. */
+export interface WatchSource {
+  status(): StoreStatus | Promise<StoreStatus>;
+  /**
+   * Yields the keys of rows that were written, once that is visible, or in which a cell has expired.
+   * The first batch, which may be empty, says that the feed is open. It ends as soon as it may have
+   * missed a change. The call itself throws if the connection is closed, or is one to Apache HBase.
+   */
+  touchedRows(rows: WatchedRows, signal: AbortSignal): AsyncGenerator<Uint8Array[], void, void>;
+}
+
+type Keys = AsyncGenerator<Uint8Array[], void, void>;
+
+interface Batch {
+  readonly rows: readonly WrittenRow[];
+  /** The memory of all batches up to this one. */
+  readonly endBytes: number;
+  next: Batch | null;
+}
+
+interface Member extends RowInterest {
+  /** The last batch that it has passed. Null while it waits, and once it is too far behind. */
+  position: Batch | null;
+  /** The `endBytes` of the last batch when it began to wait. */
+  waitsFrom: number;
+  /** Set while it waits for keys. */
+  resolve: (() => void) | null;
+}
+
+/** The newest feeds of each connection, by their rows and the store's count of resets. */
+const FEEDS = new WeakMap<object, Map<string, SharedFeed>>();
+
+/** As `WatchSource#touchedRows`, but yields only the keys of the rows that are of interest. */
+export function rowsOfInterest(
+  db: PortableConnection & WatchSource,
+  rows: WatchedRows,
+  interest: RowInterest,
+  signal: AbortSignal,
+): Keys {
+  const feeds = FEEDS.get(db) ?? FEEDS.set(db, new Map()).get(db)!;
+  const stop = new AbortController();
+  // This checks the connection, and opens nothing until it is read.
+  const touched = db.touchedRows(rows, stop.signal);
+  return interruptible(signal, async function* (stopped) {
+    // A feed learns of its reset only later, and would then reset a watch that has missed nothing.
+    const { counters } = await untilAborted(stopped, async () => db.status());
+    const range = [rows.table, mapKeyOf(rows.start), mapKeyOf(rows.stop)];
+    const name = JSON.stringify([...range, counters['watch_resets']]);
+    // A stalled feed has keys from before this watch, and may have ended without knowing it.
+    if (feeds.get(name)?.isStalled !== false) {
+      const feed = new SharedFeed(ownTable(db, rows.table), touched, stop);
+      feeds.set(name, feed);
+      stop.signal.addEventListener('abort', () => feeds.get(name) === feed && feeds.delete(name));
+    }
+    yield* feeds.get(name)!.follow(interest, stopped);
+  });
+}
+
+class SharedFeed {
+  readonly #env = realEnv({ workersMax: 0 });
+  readonly #members = new Set<Member>();
+  /** Is aborted when the store's feed ends or fails, and when the last member leaves. */
+  readonly #stop: AbortController;
+  readonly #opened: Promise<unknown>;
+  readonly #ended: Promise<void>;
+  readonly #index = new InterestIndex<Member>();
+  #columns: string[] | null = null;
+  #last: Batch = { rows: [], endBytes: 0, next: null };
+  /** Set while no member waits, so that further keys stay in the store. */
+  #resume: (() => void) | null = null;
+
+  constructor(table: PortableTable, touched: Keys, stop: AbortController) {
+    this.#stop = stop;
+    this.#opened = touched.next();
+    this.#ended = this.#opened.then(() => this.#run(table, touched));
+    void this.#ended.catch(() => undefined).then(() => stop.abort());
+    stop.signal.addEventListener('abort', () => {
+      this.#resume?.();
+      this.#members.forEach(wake);
+    });
+  }
+
+  get isStalled(): boolean {
+    return this.#resume !== null;
+  }
+
+  async *follow({ tests, known }: RowInterest, signal: AbortSignal): Keys {
+    const member: Member = { tests, known, position: this.#last, waitsFrom: 0, resolve: null };
+    this.#members.add(member);
+    const unindex = this.#index.add(member);
+    this.#columns = null;
+    signal.addEventListener('abort', () => wake(member));
+    try {
+      await untilAborted(signal, () => this.#opened);
+      yield [];
+      while (!signal.aborted) {
+        if (this.#stop.signal.aborted) return await this.#ended;
+        if (member.position === null) return;
+        const keys = takeKeys(member);
+        if (keys.length > 0) yield keys;
+        else {
+          invariant(member.position === this.#last, 'a watch that waits has passed all rows');
+          member.position = null;
+          member.waitsFrom = this.#last.endBytes;
+          this.#resume?.();
+          this.#resume = null;
+          await new Promise<void>((resolve) => (member.resolve = resolve));
+        }
+      }
+    } finally {
+      this.#members.delete(member);
+      unindex();
+      this.#columns = null;
+      if (this.#members.size === 0) this.#stop.abort();
+    }
+  }
+
+  async #run(table: PortableTable, touched: Keys): Promise<void> {
+    let count = BATCH_ROWS / 16;
+    for await (const all of touched) {
+      for (let at = 0; at < all.length && this.#members.size > 0;) {
+        const keys = all.slice(at, (at += count));
+        // A member that joins during this read needs none of it: its own first read is later.
+        const columns = (this.#columns ??= testedColumns(this.#members));
+        const results = await table.getMany(keys, { columns });
+        const bytes = results.reduce((sum, result) => sum + (result?.byteLength ?? 0), 0);
+        count = Math.min(BATCH_ROWS, Math.ceil((BATCH_BYTES * keys.length) / bytes));
+        await this.#append(
+          keys.map((key, i) => ({ key: mapKeyOf(key), result: results[i] ?? null })),
+        );
+        if (this.#members.size > 0 && !hasWaiting(this.#members))
+          await new Promise<void>((resolve) => (this.#resume = resolve));
+      }
+    }
+  }
+
+  /** Adds a batch, and wakes the waiting members that it concerns. */
+  async #append(rows: readonly WrittenRow[]): Promise<void> {
+    const before = this.#last;
+    const endBytes = rows.reduce(
+      (sum, { key, result }) => sum + ROW_BYTES + key.length + (result?.byteLength ?? 0),
+      before.endBytes,
+    );
+    this.#last = before.next = { rows, endBytes, next: null };
+    const bytesMax = Math.min(BEHIND_BYTES_MAX, MEMORY_SHARE * (this.#env.memoryBytes ?? Infinity));
+    if (Math.floor(before.endBytes / CHECK_BYTES) < Math.floor(endBytes / CHECK_BYTES)) {
+      for (const member of this.#members)
+        if (before.endBytes - (member.position?.endBytes ?? 0) > bytesMax) member.position = null;
+    }
+    let tests = 0;
+    for (const member of this.#index.find(rows)) {
+      const isBehind = member.resolve !== null && member.waitsFrom < endBytes;
+      if (isBehind && rows.some((row) => concerns(member, row))) {
+        member.position = before;
+        wake(member);
+        tests += WAKE_TESTS;
+      }
+      if ((tests += rows.length) < TURN_TESTS) continue;
+      tests = 0;
+      await nextTurn(this.#env.timers);
+    }
+  }
+}
+
+function testedColumns(members: Iterable<Member>): string[] {
+  const byField = new Map<string, Set<string>>();
+  for (const { field, column } of [...members].flatMap(({ tests }) =>
+    tests.map(({ part }) => part),
+  ))
+    byField.set(field.column, (byField.get(field.column) ?? new Set<string>()).add(column));
+  return [...byField].flatMap(([whole, parts]) => (parts.size > MAP_KEYS_MAX ? whole : [...parts]));
+}
+
+function hasWaiting(members: Iterable<Member>): boolean {
+  for (const { resolve } of members) if (resolve !== null) return true;
+  return false;
+}
+
+function wake(member: Member): void {
+  member.resolve?.();
+  member.resolve = null;
+}
+
+/** Moves a member past the next rows, and returns the distinct keys of those that concern it. */
+function takeKeys(member: Member): Uint8Array[] {
+  const keys = new Set<string>();
+  for (
+    let batch;
+    keys.size < BATCH_ROWS && (batch = member.position!.next);
+    member.position = batch
+  )
+    for (const row of batch.rows) if (concerns(member, row)) keys.add(row.key);
+  return Array.from(keys, (key) => Buffer.from(key, 'latin1'));
+}

@@ -1,0 +1,44 @@
+/** Decodes the requests of `connect()` and encodes its responses, long ones over several turns. */
+import { nextTurn } from '../../io/index.ts';
+import type { Timers } from '../../io/index.ts';
+import { ValueReader, encodeInPieces, encodeListInSteps } from '../../protocol/cellar/index.ts';
+import { ACTIONS_PER_TURN } from '../rpc/turns.ts';
+
+/** Values that are decoded in one turn: about 10 ms. A small put has seven. */
+export const VALUES_PER_TURN = 32_768;
+/** Waiting requests up to this size share a turn, so that a pipelining client catches up. */
+const SHORT_REQUEST_BYTES = 1024;
+
+/**
+ * Returns a function that returns the values of a request: synchronously, unless the request is long.
+ * That function throws MalformedMessageException.
+ */
+export function requestDecoder(
+  param: Uint8Array,
+  timers: Timers,
+): (hasWaited: boolean) => unknown[] | Promise<unknown[]> {
+  // The arguments may outlive the call, and the socket reuses its buffer.
+  const reader = new ValueReader(Buffer.from(param), ({ message }) => new Error(message));
+  const isShort = param.length <= SHORT_REQUEST_BYTES;
+  const read = (needsTurn: boolean): unknown[] | Promise<unknown[]> =>
+    (needsTurn ? null : reader.read(VALUES_PER_TURN)) ?? nextTurn(timers).then(() => read(false));
+  return (hasWaited) => read(hasWaited && !isShort);
+}
+
+/** Returns the response to a call that has returned `result`. Throws as `encodeValues` does. */
+export function encodeResult(
+  result: unknown,
+  timers: Timers,
+): Uint8Array[] | Promise<Uint8Array[]> {
+  const isLong = Array.isArray(result) && result.length > ACTIONS_PER_TURN;
+  return isLong ? encodeList(result, timers) : encodeInPieces([true, result]);
+}
+
+async function encodeList(list: readonly unknown[], timers: Timers): Promise<Uint8Array[]> {
+  const steps = encodeListInSteps([true], list, ACTIONS_PER_TURN);
+  for (;;) {
+    await nextTurn(timers);
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}

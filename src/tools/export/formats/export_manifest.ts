@@ -1,0 +1,180 @@
+/**
+ * The manifest of an export: `_cellar.json` in its folder (sealed_json.ts). Hadoop's tools pass over names that begin with `_`.
+ *
+ *     format "cellar-export", version 4. Version 1 has no encoded folder names (disk_names.ts),
+ *                    neither 1 nor 2 has escaped family names in CSV (text_cells.ts), and only 4
+ *                    has lineId, lostStoreId, earlierCells and origins
+ *     id             16 hex digits
+ *     storeId        of the source, if it tells
+ *     lineId         where it differs: the store id in the source's backups
+ *     lostStoreId    the store in whose place the source began empty
+ *     receipt        by which the source knows that it took this export (delete_markers.ts)
+ *     tso, time      the moment that was exported
+ *     exportFormat   sequencefile, hfile, jsonl, csv;  compress
+ *     options        what was asked for; the range is startTime, sinceTso, endTime (export_chain.ts)
+ *     tables         name, dir, schema, rows, cells, puts, deletes, isIncremental, isNew,
+ *                    earlierCells, origins, files: path, sizeBytes, crc32, rows, cells
+ *     disabled       the tables that are left out because they were disabled
+ *     notes          remarks for the reader
+ *     warnings       what the export lacks
+ */
+import { StoreException } from '../../../io/index.ts';
+import type { Env } from '../../../io/index.ts';
+import type { TableSchema } from '../../../base/model/index.ts';
+import { EXPORT_MANIFEST, exchangeName } from '../../../storage/manifest/index.ts';
+import { parseTableName } from '../../../base/model/index.ts';
+import type { FileEntry } from '../../common/checked_file.ts';
+import { ExportFormatException } from '../../common/errors.ts';
+import { decodeSealed, encodeSealed, leavesFolder } from '../../common/sealed_json.ts';
+import { replaceFile } from '../../common/file_sink.ts';
+
+/** The file format of an export. `sequencefile` is that of HBase's Export tool. */
+export type ExportFormat = 'sequencefile' | 'hfile' | 'jsonl' | 'csv';
+export const EXPORT_FORMATS: readonly ExportFormat[] = ['sequencefile', 'hfile', 'jsonl', 'csv'];
+
+const SEAL = { format: 'cellar-export', version: 4 };
+
+/** One file of an export, with its counts. */
+export interface ExportedFile extends FileEntry {
+  readonly rows: number;
+  readonly cells: number;
+}
+
+/** One table of an export: its schema, counts and files. */
+export interface ExportedTable {
+  readonly name: string;
+  /** Its folder, relative to the export's. */
+  readonly dir: string;
+  readonly schema: TableSchema;
+  readonly rows: number;
+  readonly cells: number;
+  readonly puts: number;
+  /** Delete markers of all types. */
+  readonly deletes: number;
+  /** Set if the table's export has only the changes since an earlier one. */
+  readonly isIncremental?: true;
+  /** Set if the table is exported whole, because the earlier export lacks it. */
+  readonly isNew?: true;
+  /** @internal Set if the export continues an earlier one: the cells of the exports before it. */
+  readonly earlierCells?: number;
+  /** @internal The origins (import_position.ts) from which the table was restored or imported. */
+  readonly origins?: readonly string[];
+  readonly files: readonly ExportedFile[];
+}
+
+/** Describes a finished export: its format, its point in time and its tables. */
+export interface ExportManifest {
+  /** The name of the manifest's own format. `exportFormat` is that of the data files. */
+  readonly format: string;
+  /** The version of the manifest's format. */
+  readonly version: number;
+  readonly id: string;
+  /** The id of the exported store. Absent for Apache HBase, and in exports up to 0.6.0. */
+  readonly storeId?: string;
+  /** @internal Stays the same when `restoreIfMissing` gives the store a new id at each start. */
+  readonly lineId?: string;
+  /** @internal Set if the store began empty in the place of this one. */
+  readonly lostStoreId?: string;
+  /**
+   * @internal A number that the store has saved, to distinguish its own exports from those of a
+   * copy of its folder.
+   */
+  readonly receipt?: number;
+  /** When the export finished, in Unix milliseconds. */
+  readonly createdMs: number;
+  /** The TSO as of which the tables were read, in decimal. */
+  readonly tso: string;
+  /** The export's point in time, in ISO 8601 form. */
+  readonly time: string;
+  readonly exportFormat: ExportFormat;
+  readonly compress: string;
+  /** The options that selected the exported cells. */
+  readonly options: Readonly<Record<string, unknown>>;
+  readonly tables: readonly ExportedTable[];
+  /** The tables that the option `skipDisabled` has left out, if any. */
+  readonly disabled?: readonly string[];
+  /** Remarks for the reader, such as what the export leaves out. */
+  readonly notes: readonly string[];
+  /** Why a copy may differ from the tables, if there is a reason. An import repeats them. */
+  readonly warnings?: readonly string[];
+  /** In the result of an export with the option `incremental`: the new export's folder. */
+  readonly dir?: string;
+  /** In the result of an export with the option `incremental`: why it is a full one, if it is. */
+  readonly whyFull?: string;
+}
+
+/** Returns the names of the tables that an export has, or has left out as disabled. */
+export const tablesKnownTo = ({ tables, disabled = [] }: ExportManifest): string[] => [
+  ...tables.map(({ name }) => name),
+  ...disabled,
+];
+
+/** Returns the warning that an export records for a table in `disabled`. */
+export const disabledWarning = (table: string): string =>
+  `table ${table} is disabled, and was not exported: enable it, drop it, or name the other tables`;
+
+/** Returns the folder of `table` in an output that holds the tables `all`. */
+export function tableDir(table: string, all: readonly string[]): string {
+  const { namespace, qualifier } = parseTableName(table);
+  const names = all.map((name) => parseTableName(name));
+  const namespaces = names.map((name) => name.namespace);
+  const siblings = names.flatMap((name) => (name.namespace === namespace ? name.qualifier : []));
+  return `${exchangeName(namespace, namespaces)}/${exchangeName(qualifier, siblings)}`;
+}
+
+/** Writes the manifest and returns it as written. */
+export async function writeExportManifest(
+  env: Env,
+  dir: string,
+  manifest: Omit<ExportManifest, 'format' | 'version'>,
+): Promise<ExportManifest> {
+  const sealed = { ...SEAL, ...manifest };
+  await replaceFile(env, `${dir}/${EXPORT_MANIFEST}`, encodeSealed(sealed));
+  return sealed;
+}
+
+/** Null if the folder has none. Throws CorruptionException and ExportFormatException for one that cannot be trusted. */
+export async function readExportManifest(env: Env, dir: string): Promise<ExportManifest | null> {
+  const path = `${dir}/${EXPORT_MANIFEST}`;
+  if ((await env.fs.stat(path)) === null) return null;
+  const manifest: unknown = decodeSealed(await env.fs.readFile(path), path, SEAL);
+  if (!isManifest(manifest)) throw new ExportFormatException(`${path} lacks members of an export`);
+  return manifest;
+}
+
+function isManifest(body: unknown): body is ExportManifest {
+  const {
+    tables,
+    exportFormat,
+    notes,
+    warnings = [],
+    disabled = [],
+  } = body as Readonly<Record<string, unknown>>;
+  return (
+    Array.isArray(tables) &&
+    Array.isArray(notes) &&
+    Array.isArray(warnings) &&
+    Array.isArray(disabled) &&
+    EXPORT_FORMATS.some((format) => format === exportFormat) &&
+    (tables as readonly unknown[]).every(isTable)
+  );
+}
+
+function isTable(table: unknown): boolean {
+  const { name, dir, files } = table as Readonly<Record<string, unknown>>;
+  if (typeof name !== 'string' || !Array.isArray(files)) return false;
+  const paths = [
+    dir,
+    ...(files as readonly ({ path?: unknown } | null)[]).map((file) => file?.path),
+  ];
+  return paths.every((path) => !leavesFolder(path));
+}
+
+/**
+ * Returns null for a StoreException, and throws any other error. Damage to one export must not stop
+ * the work on another one, or on its readable files.
+ */
+export function nullIfUnreadable(error: unknown): null {
+  if (error instanceof StoreException) return null;
+  throw error;
+}
