@@ -2,7 +2,7 @@
 import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 import type { Logger } from '../../core/engine/index.ts';
-import { FORMAT_HEAD_SIZE, detectFormat } from '../gateway/thrift/index.ts';
+import { FORMAT_HEAD_SIZE, detectFormat } from './thrift_format.ts';
 import { RUNTIME, connectionsAllowed } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { ProtocolServer } from './protocol_server.ts';

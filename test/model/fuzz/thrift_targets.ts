@@ -1,12 +1,8 @@
 /** The fuzz target for Thrift's two protocols. An input is the bytes of a connection. */
 import assert from 'node:assert/strict';
 import { ApplicationError } from '../../../src/server/gateway/thrift/errors.ts';
-import {
-  FORMAT_HEAD_SIZE,
-  PROTOCOLS,
-  RequestSplitter,
-  detectFormat,
-} from '../../../src/server/gateway/thrift/index.ts';
+import { PROTOCOLS, RequestSplitter } from '../../../src/server/gateway/thrift/index.ts';
+import { FORMAT_HEAD_SIZE, detectFormat } from '../../../src/server/net/thrift_format.ts';
 import {
   T_BOOL,
   T_I64,

@@ -8,7 +8,8 @@
  *     map       size · key type|value type, unless it is empty
  */
 import { ApplicationError } from './errors.ts';
-import { COMPACT_MARK, Reader, Writer } from './protocols.ts';
+import { Reader, Writer } from './protocols.ts';
+import { COMPACT_MARK } from '../../net/thrift_format.ts';
 import { T_BOOL, T_BYTE, T_DOUBLE, T_I16, T_I32, T_I64, T_LIST, T_MAP } from './protocols.ts';
 import { T_SET, T_STOP, T_STRING, T_STRUCT } from './protocols.ts';
 import type { FieldHeader, ListHeader, MapHeader, MessageHeader } from './protocols.ts';

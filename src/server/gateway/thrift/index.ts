@@ -2,7 +2,7 @@
 export type { CallContext, LocalServer } from './method.ts';
 export type { OpenScan } from './open_scan.ts';
 export { Pace } from './pace.ts';
-export { FORMAT_HEAD_SIZE, PROTOCOLS, detectFormat } from './wire_format.ts';
+export { PROTOCOLS } from './wire_format.ts';
 export type { Protocol } from './protocols.ts';
 export { RequestSplitter } from './request_splitter.ts';
 export { Session } from './service.ts';

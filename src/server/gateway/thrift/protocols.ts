@@ -19,8 +19,6 @@ export const T_MAP = 13;
 export const T_SET = 14;
 export const T_LIST = 15;
 
-/** On the wire: the first byte of a compact message. */
-export const COMPACT_MARK = 0x82;
 const DEPTH_MAX = 64;
 
 export interface MessageHeader {

@@ -4,9 +4,9 @@ import { describe, expect, test, vi } from 'vitest';
 import { ApplicationError } from '../../../../../src/server/gateway/thrift/errors.ts';
 import {
   RequestSplitter,
-  detectFormat,
   PROTOCOLS as protocols,
 } from '../../../../../src/server/gateway/thrift/index.ts';
+import { detectFormat } from '../../../../../src/server/net/thrift_format.ts';
 import { Input } from '../../../../../src/server/gateway/thrift/transports.ts';
 import { FORMATS, encodeCall } from './client.ts';
 
