@@ -1,5 +1,5 @@
 /** Runs jobs on the calling thread: in the simulator, in memory-only stores, and inside a worker. */
-import { nextTurn } from './next_turn.ts';
+import { yieldToLoop } from './event_loop.ts';
 import type { Env, Executor, Job } from './env.ts';
 
 /**
@@ -30,7 +30,7 @@ export class InlineExecutor implements Executor {
 
   async #start<Input, Output>(job: Job<Input, Output>, input: Input): Promise<Output> {
     const env = this.#env();
-    await nextTurn(env.timers);
+    await yieldToLoop(env.timers);
     return structuredClone(await job.run(input, env));
   }
 }

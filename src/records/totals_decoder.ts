@@ -1,5 +1,5 @@
 /** Turns the groups of a fold into the result of `aggregate`. `groups.ts` describes their form. */
-import { nextTurn, realEnv } from '../io/index.ts';
+import { yieldToLoop, realEnv } from '../io/index.ts';
 import { partFormOf } from '../base/model/saved_types/key_parts.ts';
 import type { FoldSpec, FoldType } from './types/fold_spec.ts';
 import { typeOfPart } from './types/fold_value.ts';
@@ -163,4 +163,4 @@ function wordAt(form: string, at: number): number {
   return word;
 }
 
-const pause = (): Promise<void> => nextTurn(realEnv({ workersMax: 0 }).timers);
+const pause = (): Promise<void> => yieldToLoop(realEnv({ workersMax: 0 }).timers);

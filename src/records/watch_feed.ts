@@ -6,7 +6,7 @@
  * a row only when it has handled all earlier keys, so it knows whether its reader has that record.
  */
 import { mapKeyOf } from '../base/cell/index.ts';
-import { interruptible, invariant, nextTurn, realEnv, untilAborted } from '../io/index.ts';
+import { interruptible, invariant, yieldToLoop, realEnv, untilAborted } from '../io/index.ts';
 import type { PortableConnection, PortableTable, StoreStatus } from '../base/model/index.ts';
 import { InterestIndex, concerns, type RowInterest, type WrittenRow } from './watch_interests.ts';
 import { ownTable } from './own_table.ts';
@@ -190,7 +190,7 @@ class SharedFeed {
       }
       if ((tests += rows.length) < TURN_TESTS) continue;
       tests = 0;
-      await nextTurn(this.#env.timers);
+      await yieldToLoop(this.#env.timers);
     }
   }
 }

@@ -2,7 +2,7 @@
 import { equal } from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
 import path from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as yieldToLoop } from 'node:timers/promises';
 import { Random } from '../../../src/cli/bench/rows.ts';
 import { rate, settleProcess, together } from '../embedded/turns.ts';
 import type { StoreOptions } from '../embedded/store.ts';
@@ -146,7 +146,7 @@ export class ApplicationDriver {
     await together(operation === 'transfer' ? CALLERS : 1, async () => {
       do {
         await this.#operate(store, operation);
-        if (++count % OPERATIONS_PER_TURN === 0) await nextTurn();
+        if (++count % OPERATIONS_PER_TURN === 0) await yieldToLoop();
       } while (performance.now() < end);
     });
     return count;

@@ -1,5 +1,5 @@
 /** Loads the books of one store, draws their transactions, and audits the result. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as yieldToLoop } from 'node:timers/promises';
 import { Random } from '../../../src/cli/bench/rows.ts';
 import type { Layout, Sample, Turn } from '../../harness/run/plan.ts';
 import { rate, settleProcess, together } from '../embedded/turns.ts';
@@ -59,7 +59,7 @@ export class BooksDriver {
     await together(callers, async () => {
       do {
         if (await (this.#isLedger ? this.#enter() : this.#trade())) this.#commits++;
-        if (++count % TRANSACTIONS_PER_TURN === 0) await nextTurn();
+        if (++count % TRANSACTIONS_PER_TURN === 0) await yieldToLoop();
       } while (performance.now() < end);
     });
     return count;

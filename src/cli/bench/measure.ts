@@ -1,6 +1,6 @@
 /** The rate and the latencies of a workload, in total and over time. */
 import { createHistogram, type Histogram } from 'node:perf_hooks';
-import { nextTurn, type Env } from '../../io/index.ts';
+import { yieldToLoop, type Env } from '../../io/index.ts';
 import { repeat, type Pace } from './repeat.ts';
 
 export interface Period {
@@ -43,7 +43,7 @@ export async function measure(
   const waitUntil = async (dueMs: number): Promise<void> => {
     for (let leftMs; (leftMs = dueMs - clock.monotonicMs()) > 0 && !isStopped();) {
       const sleepMs = timers.isVirtual === true ? Math.ceil(leftMs) : leftMs - TIMER_ERROR_MS;
-      await (sleepMs > 0 ? timers.sleep(Math.min(sleepMs, STOP_POLL_MS)) : nextTurn(timers));
+      await (sleepMs > 0 ? timers.sleep(Math.min(sleepMs, STOP_POLL_MS)) : yieldToLoop(timers));
     }
   };
   const periodMs = ms === Infinity ? PERIOD_MS : Math.min(ms / PERIODS, PERIOD_MS_MAX);

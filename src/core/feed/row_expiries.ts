@@ -116,7 +116,7 @@ export class RowExpiries {
             const ms = firstExpiryMs(result, table, moment.nowMs);
             if (ms < this.#horizonMs) this.#note(mapKeyOf(result.row), ms);
           }
-          await (state === WAIT ? scanner.load() : env.timers.overdueTurn?.());
+          await (state === WAIT ? scanner.load() : env.timers.overdueYield?.());
         }
       } finally {
         scanner.close();

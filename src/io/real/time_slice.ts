@@ -10,20 +10,20 @@ const STRIDE_MS = 0.25;
 
 export class TimeSlice {
   readonly #nowMs: () => number;
-  readonly #nextTurn: () => Promise<void>;
+  readonly #yieldToLoop: () => Promise<void>;
   #turn: Promise<void> | null = null;
   #dueMs = 0;
   #readMs = 0;
   #stride = 1;
   #callsLeft = 0;
 
-  constructor(nowMs: () => number, nextTurn: () => Promise<void>) {
+  constructor(nowMs: () => number, yieldToLoop: () => Promise<void>) {
     this.#nowMs = nowMs;
-    this.#nextTurn = nextTurn;
+    this.#yieldToLoop = yieldToLoop;
   }
 
-  /** As `Timers#overdueTurn`. */
-  overdueTurn(): Promise<void> | null {
+  /** As `Timers#overdueYield`. */
+  overdueYield(): Promise<void> | null {
     return --this.#callsLeft > 0 ? null : this.#check();
   }
 
@@ -32,7 +32,7 @@ export class TimeSlice {
     if (nowMs >= this.#dueMs) {
       if (this.#turn !== null) return this.#turn;
       this.#dueMs = nowMs + HALF_SLICE_MS;
-      this.#turn = this.#nextTurn().then(() => {
+      this.#turn = this.#yieldToLoop().then(() => {
         this.#turn = null;
         this.#dueMs = this.#nowMs() + HALF_SLICE_MS;
       });

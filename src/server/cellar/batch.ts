@@ -1,6 +1,6 @@
 /** Runs a client's batch. One of very many rows goes in parts, and other clients are served between them. */
 import type { Caller } from '../../core/engine/index.ts';
-import { nextTurn, within } from '../../io/index.ts';
+import { yieldToLoop, within } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 import type { OperationOutcome } from '../../base/model/index.ts';
 import { toSentOutcome } from '../../protocol/cellar/index.ts';
@@ -77,7 +77,7 @@ export async function runBatchInParts(
   const beginAll = async (): Promise<void> => {
     const parts = [first];
     while (reader.hasMore) {
-      await nextTurn(timers);
+      await yieldToLoop(timers);
       parts.push(reader.read(ACTIONS_PER_TURN));
     }
     let parkedBefore = 0;
@@ -89,7 +89,7 @@ export async function runBatchInParts(
           parked.unlessParked(running.at(-1)!, parkedBefore),
           false,
         );
-        await nextTurn(timers);
+        await yieldToLoop(timers);
       }
       const turn = batches.admit(part.length);
       if (turn !== null) await turn;

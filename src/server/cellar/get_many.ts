@@ -3,7 +3,7 @@ import { BYTES_AT_ONCE, GETS_AT_FIRST, GETS_AT_ONCE_MAX } from '../../base/calls
 import type { ReadMeter } from '../../base/calls/index.ts';
 import type { Caller } from '../../core/engine/index.ts';
 import { toRead, toRows } from '../../base/calls/index.ts';
-import { nextTurn } from '../../io/index.ts';
+import { yieldToLoop } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { DoNotRetryIOException } from '../../base/model/index.ts';
 import type { Bytes, ReadOptions, Result } from '../../base/model/index.ts';
@@ -57,7 +57,7 @@ export async function getMany(
       GETS_AT_ONCE_MAX - countInTurn,
     );
     await memory.whenFits();
-    if (countInTurn === 0 || bytes > BYTES_AT_ONCE) await nextTurn(timers);
+    if (countInTurn === 0 || bytes > BYTES_AT_ONCE) await yieldToLoop(timers);
   }
   return results;
 }

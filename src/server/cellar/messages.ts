@@ -1,5 +1,5 @@
 /** Decodes the requests of `connect()` and encodes its responses, long ones over several turns. */
-import { nextTurn } from '../../io/index.ts';
+import { yieldToLoop } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { ValueReader, encodeInPieces, encodeListInSteps } from '../../protocol/cellar/index.ts';
 import { ACTIONS_PER_TURN } from '../rpc/turns.ts';
@@ -21,7 +21,8 @@ export function requestDecoder(
   const reader = new ValueReader(Buffer.from(param), ({ message }) => new Error(message));
   const isShort = param.length <= SHORT_REQUEST_BYTES;
   const read = (needsTurn: boolean): unknown[] | Promise<unknown[]> =>
-    (needsTurn ? null : reader.read(VALUES_PER_TURN)) ?? nextTurn(timers).then(() => read(false));
+    (needsTurn ? null : reader.read(VALUES_PER_TURN)) ??
+    yieldToLoop(timers).then(() => read(false));
   return (hasWaited) => read(hasWaited && !isShort);
 }
 
@@ -37,7 +38,7 @@ export function encodeResult(
 async function encodeList(list: readonly unknown[], timers: Timers): Promise<Uint8Array[]> {
   const steps = encodeListInSteps([true], list, ACTIONS_PER_TURN);
   for (;;) {
-    await nextTurn(timers);
+    await yieldToLoop(timers);
     const step = steps.next();
     if (step.done === true) return step.value;
   }

@@ -2,7 +2,7 @@
  * The actions of all batches that wait, for a row lock, memory or the disk. Each takes a hundred
  * times the bytes that asked for it, so the size of requests does not bound them.
  */
-import { Mutex, nextTurn } from '../../io/index.ts';
+import { Mutex, yieldToLoop } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 
 export class WaitingActions {
@@ -28,7 +28,7 @@ export class WaitingActions {
     this.#lineLength++;
     return this.#line.run(async () => {
       // By the next turn, the batch before this one has counted its actions.
-      await nextTurn(this.#timers);
+      await yieldToLoop(this.#timers);
       while (this.count >= this.#countMax()) {
         await new Promise<void>((resolve) => (this.#wake = resolve));
       }

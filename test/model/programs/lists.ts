@@ -1,5 +1,5 @@
 /** Runs concurrent transactions on lists. All must commit, and their history must have no anomaly. */
-import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as yieldToLoop, setTimeout as sleep } from 'node:timers/promises';
 import type { Result, TransactTable } from '../../../src/index.ts';
 import { Choices } from './choices.ts';
 import type { Context } from './context.ts';
@@ -103,7 +103,7 @@ class Lists {
         ? table.scan({ columns: [COLUMN], maxResultSizeBytes: 1 }).toArray()
         : table.getMany(rows));
       this.#history.push({ accesses: readsOf(this.#keys, results), begun, ended: this.#ticks++ });
-      await nextTurn();
+      await yieldToLoop();
     }
   }
 
@@ -152,7 +152,7 @@ class Lists {
         ];
       }
       case 'pause':
-        return nextTurn([]);
+        return yieldToLoop([]);
       case 'sleep':
         return sleep(SLOW_MS, []);
       case 'throw':

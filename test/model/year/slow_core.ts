@@ -2,7 +2,7 @@
  * Makes the compactions of kilobytes take seconds of simulated time, as those of a real store do.
  * That time passes only while the rest of the store is idle, so it counts as a compaction's delay.
  */
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as yieldToLoop } from 'node:timers/promises';
 import type { Env, Job } from '../../../src/io/index.ts';
 import { RewriteControl } from '../../../src/storage/region/index.ts';
 import type { RewriteInput } from '../../../src/storage/region/index.ts';
@@ -48,7 +48,7 @@ export class SlowCore {
         after: (ms, task, keepsAlive) =>
           ms < STEP_MS ? real.after(ms, task, keepsAlive) : after(ms, task),
         soon: (task) => real.soon(task),
-        sleep: () => nextTurn(),
+        sleep: () => yieldToLoop(),
       },
     };
   }
@@ -86,7 +86,7 @@ export class SlowCore {
   async #whenIdle() {
     for (let before = -1; before !== this.operations;) {
       before = this.operations;
-      for (let turn = 0; turn < 3; turn++) await nextTurn();
+      for (let turn = 0; turn < 3; turn++) await yieldToLoop();
     }
   }
 }

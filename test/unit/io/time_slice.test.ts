@@ -11,7 +11,7 @@ async function run(callMs: number, isFree: boolean) {
     () => new Promise((resolve) => (turn = resolve)),
   );
   for (; nowMs < 1000; nowMs += callMs) {
-    const overdue = slice.overdueTurn();
+    const overdue = slice.overdueYield();
     if (overdue === null && !isFree) continue;
     counts.waits += Number(overdue !== null);
     turn();

@@ -1,6 +1,6 @@
 /** better-sqlite3 with a real column for each value, prepared statements and `synchronous = FULL`. */
 import path from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as yieldToLoop } from 'node:timers/promises';
 import { loadPeer } from '../../../harness/common/peers.ts';
 import type { OpenStore } from '../store.ts';
 
@@ -33,7 +33,7 @@ export function groupWrites(db: Database): (change: () => unknown) => Promise<vo
   return (change) => {
     if (committed === null) db.exec('BEGIN');
     change();
-    return (committed ??= nextTurn().then(() => {
+    return (committed ??= yieldToLoop().then(() => {
       committed = null;
       db.exec('COMMIT');
     }));

@@ -5,7 +5,7 @@
  */
 import { crc32c } from '../../../base/cell/index.ts';
 import { TTL_FOREVER } from '../../../base/model/index.ts';
-import { DiskFullException, nextTurn, parentOf } from '../../../io/index.ts';
+import { DiskFullException, yieldToLoop, parentOf } from '../../../io/index.ts';
 import type { FileHandle, FileSystem } from '../../../io/index.ts';
 import { HFileWriter, familyFileOptions } from '../../../storage/hfile/index.ts';
 import { measureFreeBytes } from '../background/disk_space.ts';
@@ -72,7 +72,7 @@ export class LeastSize {
         walBytes += to - from;
         if (!appenders[family]!.append(writers[family]!, row, from, to)) continue;
         await writers[family]!.drain();
-        await nextTurn(env.timers);
+        await yieldToLoop(env.timers);
       }
     }
     let fileBytes = 0;

@@ -15,7 +15,7 @@ import {
   rowStart,
 } from '../../../base/cell/index.ts';
 import type { CellSource, CellView, SourceState } from '../../../base/cell/index.ts';
-import { nextTurn } from '../../../io/index.ts';
+import { yieldToLoop } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type {
   Memstore,
@@ -193,7 +193,7 @@ export class ConflictTest {
     while (state === READY && !isBeyond(source.cell, range)) {
       const { cell } = source;
       if (this.#isNewer(cell.writeHigh, cell.writeLow) && isTestedRow(cell, range)) return true;
-      if (++this.#examined % CELLS_PER_TURN === 0) await nextTurn(this.#deps.env.timers);
+      if (++this.#examined % CELLS_PER_TURN === 0) await yieldToLoop(this.#deps.env.timers);
       while ((state = source.next()) === WAIT) await source.load();
     }
     return false;

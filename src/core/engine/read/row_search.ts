@@ -2,7 +2,7 @@
 import { READY, compareBytes, equalBytes, rowStart } from '../../../base/cell/index.ts';
 import { rowConditionOf } from '../../../base/filter/index.ts';
 import type { ColumnCondition } from '../../../base/filter/index.ts';
-import { nextTurn } from '../../../io/index.ts';
+import { yieldToLoop } from '../../../io/index.ts';
 import type { Timers } from '../../../io/index.ts';
 import { STORE_LIMIT_NONE } from '../../../base/model/index.ts';
 import type { ScanSpec } from '../../../base/model/index.ts';
@@ -35,7 +35,7 @@ export function planSearch(spec: ScanSpec, region: ReadableRegion): RowSearch | 
  * longer than a step takes under a condition.
  */
 export const pauseScan = (timers: Timers, spec: ScanSpec): Promise<void> =>
-  hasCondition(spec) ? nextTurn(timers) : timers.sleep(0);
+  hasCondition(spec) ? yieldToLoop(timers) : timers.sleep(0);
 
 /** Returns whether a `RowCondition` stands for the scan's filter. */
 export const hasCondition = ({ filter }: ScanSpec): boolean =>

@@ -1,6 +1,6 @@
 /** Hands the row keys of a table's commits to its watches, in commit order, once they are visible. */
 import { KEY_AT, ROW_AT, RangeIndex, mapKeyOf, u16 } from '../../../base/cell/index.ts';
-import { nextTurn } from '../../../io/index.ts';
+import { yieldToLoop } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type { MutationBuffer } from '../../../storage/region/index.ts';
 import type { Logger } from '../logger.ts';
@@ -87,7 +87,7 @@ export class WatchedTable {
   async #deliverAll(): Promise<void> {
     const { env, readPoint, logger } = this.#deps;
     while (this.#earlier.length + this.#keys.length > 0) {
-      await nextTurn(env.timers);
+      await yieldToLoop(env.timers);
       const writes = [...this.#earlier.splice(0), this.#keys.splice(0)];
       // If the WAL has failed, some of these commits may be visible all the same.
       await readPoint.whenAllApplied()?.catch(() => undefined);
@@ -137,7 +137,7 @@ export class WatchedTable {
     const bytesMax = memory.bytesMax / 2;
     const mustWait = (): boolean =>
       memory.bytes > bytesMax && this.lists.bytes > 0 && this.#keys.length < PENDING_KEYS_MAX;
-    await nextTurn(env.timers);
+    await yieldToLoop(env.timers);
     for (let waitedMs = 0; mustWait(); waitedMs += POLL_MS) {
       if (waitedMs < STEP_WAIT_MS) await env.timers.sleep(POLL_MS);
       else memory.shrinkTo(bytesMax);

@@ -69,7 +69,7 @@ export async function forEachRow(
 
   function* startRow(cell: CellView): Steps<void> {
     yield* endRow(key);
-    const turn = env.timers.overdueTurn?.() ?? null;
+    const turn = env.timers.overdueYield?.() ?? null;
     if (turn !== null) yield turn;
     key = Buffer.from(cell.block.subarray(cell.rowAt, cell.rowAt + cell.rowLength));
     entries.note(cell, key);

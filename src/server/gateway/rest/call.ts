@@ -1,6 +1,6 @@
 /** One request as the resources see it: its parameters, its decoded body, its response's format. */
 import { decodeWhole } from '../../../base/text/index.ts';
-import { StoreException, toError, nextTurn } from '../../../io/index.ts';
+import { StoreException, toError, yieldToLoop } from '../../../io/index.ts';
 import type { Env, Timers } from '../../../io/index.ts';
 import { RestError } from './exchange.ts';
 import type { RestRequest, RestResponse } from './exchange.ts';
@@ -130,7 +130,7 @@ export class Call {
     if (message !== CELL_SET) return read(bytes.toString());
     const pieces: unknown[] = [];
     for (const text of (type === XML ? xmlPieces : jsonPieces)(bytes)) {
-      if (pieces.length > 0) await this.#nextTurn();
+      if (pieces.length > 0) await this.#yieldToLoop();
       pieces.push((await read(text))['Row']);
       seen.count -= WRAPPER_VALUES;
     }
@@ -148,8 +148,8 @@ export class Call {
     return members;
   }
 
-  #nextTurn(): Promise<void> {
-    return nextTurn(this.#timers);
+  #yieldToLoop(): Promise<void> {
+    return yieldToLoop(this.#timers);
   }
 
   /** Runs `work` on consecutive slices of `items`, and lets other requests run between them. */
@@ -158,7 +158,7 @@ export class Call {
     work: (slice: T[]) => Promise<void> | void,
   ): Promise<void> {
     for (let at = 0; at < items.length; at += SLICE_LENGTH) {
-      if (at > 0) await this.#nextTurn();
+      if (at > 0) await this.#yieldToLoop();
       await work(items.slice(at, at + SLICE_LENGTH));
     }
   }

@@ -4,7 +4,7 @@ import { pipeline } from 'node:stream/promises';
 import { constants, createGzip, gzipSync } from 'node:zlib';
 import type { Claim } from '../../memory/index.ts';
 import type { RestResponse } from './index.ts';
-import { nextTurn } from '../../../io/index.ts';
+import { yieldToLoop } from '../../../io/index.ts';
 import type { Timers } from '../../../io/index.ts';
 import { SLICE_BYTES, slicesOf } from '../../http/large_responses.ts';
 import type { RestConnection } from './connection.ts';
@@ -75,7 +75,7 @@ async function* slices(
     }
     connection.isWorking = true;
     // A scan of memory into a fast socket never waits, and would keep other clients out.
-    await nextTurn(timers);
+    await yieldToLoop(timers);
     piece = (await rest?.next())?.value;
     connection.isWorking = false;
   }

@@ -4,7 +4,7 @@
  * no result.
  */
 import type { Hold, Pool } from '../../memory/index.ts';
-import { nextTurn } from '../../../io/index.ts';
+import { yieldToLoop } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type { Result, Scanner } from '../../../base/model/index.ts';
 import { written } from './codecs.ts';
@@ -117,7 +117,7 @@ export class OpenScan {
     Writer: Protocol['Writer'],
   ): Promise<Page | null> {
     // The current page is sent first.
-    await nextTurn(this.#env.timers);
+    await yieldToLoop(this.#env.timers);
     try {
       const page = await this.#read(count, bytesMax);
       this.#hold.set(page.results.reduce((sum, { packed }) => sum + packed.length, 0));

@@ -1,5 +1,5 @@
 /** The parts of reads and writes that both services share, with the rules of HBase's Java client. */
-import { nextTurn } from '../../../io/index.ts';
+import { yieldToLoop } from '../../../io/index.ts';
 import { equalBytes } from '../../../base/cell/index.ts';
 import { DoNotRetryIOException, IllegalArgumentException } from '../../../base/model/index.ts';
 import type {
@@ -154,7 +154,7 @@ export async function inParts<T>(
   work: (part: readonly T[]) => Promise<void> | void,
 ): Promise<void> {
   for (let from = 0, to = 0; from < rows.length; from = to) {
-    if (from > 0) await nextTurn(env.timers);
+    if (from > 0) await yieldToLoop(env.timers);
     for (let items = 0; to < rows.length && items < PART_ITEMS_MAX; to++) {
       items += 1 + countCells(rows[to]!);
     }

@@ -1,4 +1,4 @@
-import { nextTurn } from '../../../io/index.ts';
+import { yieldToLoop } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 
 const SLICE_MS = 10;
@@ -17,7 +17,7 @@ export class Pace {
   async pause(): Promise<void> {
     const { clock, timers } = this.#env;
     if (clock.monotonicMs() - this.#sinceMs < SLICE_MS) return;
-    await nextTurn(timers);
+    await yieldToLoop(timers);
     this.#sinceMs = clock.monotonicMs();
   }
 }

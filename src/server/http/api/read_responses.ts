@@ -1,7 +1,7 @@
 /** Sends the responses that have rows. Their reads wait for request memory. */
 import { Readable } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { nextTurn } from '../../../io/index.ts';
+import { yieldToLoop } from '../../../io/index.ts';
 import { SLICE_BYTES, NO_MEMORY_ANSWER, slicesOf, whenClosed } from '../large_responses.ts';
 import { JSON_TYPE, sendAnswer, sendAs } from '../router.ts';
 import type { Router } from '../router.ts';
@@ -104,7 +104,7 @@ export async function sendRead(
         claim.markProgress();
       }
       // Encoding into a fast socket never waits, and would keep other clients out.
-      await nextTurn(env.timers);
+      await yieldToLoop(env.timers);
     }
   }
   whenClosed(reply, deadlines.watchReader(reply.request.socket));

@@ -4,7 +4,7 @@
  *     AggregateRequest   1 interpreter_class_name · 2 scan · 3 interpreter_specific_bytes
  *     AggregateResponse  1 first_part, repeated · 2 second_part
  */
-import { nextTurn } from '../../../io/index.ts';
+import { yieldToLoop } from '../../../io/index.ts';
 import { END, WAIT } from '../../../base/cell/index.ts';
 import type { RegionService } from '../../../core/engine/index.ts';
 import type { ScanSpec } from '../../../base/model/index.ts';
@@ -126,7 +126,7 @@ export class Aggregates {
         batch.clear();
         if (state === END) return;
         if (state === WAIT) await scanner.load();
-        else await nextTurn(env.timers);
+        else await yieldToLoop(env.timers);
       }
     } finally {
       scanner.close();

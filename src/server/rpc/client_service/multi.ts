@@ -17,7 +17,7 @@
  * and service calls among them run first. A get sees every write that ran before it and no other.
  */
 import { SMALL_REQUEST_BYTES } from '../../memory/index.ts';
-import { nextTurn } from '../../../io/index.ts';
+import { yieldToLoop } from '../../../io/index.ts';
 import type { RegionService } from '../../../core/engine/index.ts';
 import { CellBlock, ProtoReader, readCondition } from '../../../protocol/hbase/index.ts';
 import type { ConditionMessage, UserClasses } from '../../../protocol/hbase/index.ts';
@@ -115,7 +115,7 @@ export class Multi {
     let parkedBefore = parked.total;
     const isSmall = sizeOf(phases.filter(({ isRead }) => !isRead)) <= SMALL_WRITES_MAX;
     if (sizeOf(phases) > PARSED_PER_TURN) {
-      // Not `nextTurn`, which follows a socket's callback before any other socket is polled.
+      // Not `yieldToLoop`, which follows a socket's callback before any other socket is polled.
       await this.#engine.env.timers.sleep(0);
     }
     for (const { isRead, size, run } of phases) {
@@ -138,7 +138,7 @@ export class Multi {
     await this.#settle(batch);
     if (isConditional) return conditionalAnswer(batch.outcomes);
     const steps = multiAnswer(batch.call, batch.outcomes);
-    for (; ; await nextTurn(this.#engine.env.timers)) {
+    for (; ; await yieldToLoop(this.#engine.env.timers)) {
       const step = steps.next();
       if (step.done === true) return step.value;
     }
@@ -152,7 +152,7 @@ export class Multi {
     const waited = counted(batch.call, batch.pending.splice(0));
     const hasEnded = await this.#engine.mutations.parked.unlessParked(waited, parkedBefore);
     if (!hasEnded) batch.parked.push(waited);
-    await nextTurn(this.#engine.env.timers);
+    await yieldToLoop(this.#engine.env.timers);
   }
 
   /** Waits for everything begun so far. */

@@ -8,7 +8,7 @@
 import type { RequestMemory } from '../../memory/index.ts';
 import { END, NEWEST, WAIT, highOf, lowOf } from '../../../base/cell/index.ts';
 import type { PastHold, ReadMoment, RegionService } from '../../../core/engine/index.ts';
-import { nextTurn } from '../../../io/index.ts';
+import { yieldToLoop } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { SnapshotTooOld } from '../../../base/model/index.ts';
 import type { ScanSpec } from '../../../base/model/index.ts';
@@ -309,7 +309,7 @@ export class Scans {
         const soon = client.batch.chargedBytes + SMALL_BUFFER_BYTES;
         if (budget.hasFullBuffers && soon < fetch.bytesMax) fetch = { ...fetch, bytesMax: soon };
         if (wants === 'bytes') await client.scanner.load();
-        else await nextTurn(timers);
+        else await yieldToLoop(timers);
         if (call.signal.aborted) {
           throw new RemoteException('CallDroppedException', 'the client has left');
         }

@@ -4,7 +4,7 @@ import { PACKED_CELL_HEADER, isOnHBase, scanOfRecords } from '../../../base/mode
 import type { PortableConnection, Result, ScanOptions } from '../../../base/model/index.ts';
 import type { Scanner, TableDescription } from '../../../base/model/index.ts';
 import { EmbeddedConnection, scanInto } from '../../../core/engine/index.ts';
-import { nextTurn } from '../../../io/index.ts';
+import { yieldToLoop } from '../../../io/index.ts';
 import { scanWithRecordTtls } from '../../../client/index.ts';
 import type { RowSink } from '../../../storage/region/index.ts';
 import { scanFor } from '../../common/index.ts';
@@ -55,7 +55,7 @@ async function copyResults(copy: RowCopy, scanner: Scanner, sink: ExportSink): P
   for (;;) {
     const results = await scanner.nextBatch(PAGE_ROWS);
     // The request for the next page leaves, and its response arrives, only between turns.
-    if ('kind' in store) await nextTurn(work.env.timers);
+    if ('kind' in store) await yieldToLoop(work.env.timers);
     for (const result of changes?.select(results) ?? results) {
       const full = sink.add(result);
       if (full !== null) await full;

@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
-import { nextTurn } from '../../../../src/io/index.ts';
+import { yieldToLoop } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
 import { LEDGER_TABLE } from '../../../../src/core/two_phase/index.ts';
 import { codeOf, contentOf, onStore } from '../../../support/transactions.ts';
@@ -148,7 +148,7 @@ describe.each([
       await transactions.prepare(name);
       await admin.disableTable('u');
       const drop = admin.dropTable('u', { force: true });
-      while ((await transactions.status(name)).state !== 'ABORTED') await nextTurn(env.timers);
+      while ((await transactions.status(name)).state !== 'ABORTED') await yieldToLoop(env.timers);
       expect(await codeOf(transactions[verb](name))).toBe('TXN_ABORTED');
       await drop;
       expect((await transactions.status(name)).state).toBe('ABORTED');

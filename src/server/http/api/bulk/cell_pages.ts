@@ -5,7 +5,7 @@
  */
 import { END, NO_BYTES, WAIT, compareBytes, joinHalves } from '../../../../base/cell/index.ts';
 import type { RegionService } from '../../../../core/engine/index.ts';
-import { nextTurn } from '../../../../io/index.ts';
+import { yieldToLoop } from '../../../../io/index.ts';
 import { canonicalTableName, normalizeScan } from '../../../../base/model/index.ts';
 import type { ScanSpec } from '../../../../base/model/index.ts';
 import { CellBatch } from '../../../../storage/region/index.ts';
@@ -111,7 +111,7 @@ async function fill(
     const state = scanner.next(batch, limits);
     if (batch.size >= rowsMax || batch.bytes >= PAGE_BYTES) return false;
     if (state === END) return true;
-    await (state === WAIT ? scanner.load() : nextTurn(env.timers));
+    await (state === WAIT ? scanner.load() : yieldToLoop(env.timers));
     if (isAbandoned()) throw new HttpRefusal(400, 'ABANDONED', 'the client has left');
   }
 }

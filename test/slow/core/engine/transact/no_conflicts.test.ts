@@ -52,7 +52,7 @@ test('in the holder of a shared folder', async () => payAtOnce(await reach('hold
 
 test('work keeps its place through several pauses of the time slice', () =>
   onStore(2, async (db, { timers }) => {
-    timers.overdueTurn = () => new Promise((resolve) => timers.soon(resolve));
+    timers.overdueYield = () => new Promise((resolve) => timers.soon(resolve));
     const add = async (tx) => {
       for (const row of ['a', 'b', 'c']) await tx.table('t').get(row);
       tx.table('t').put('a', { 'f:q': 'x' });
@@ -98,7 +98,7 @@ test('commits that wait for the clock delay only the readers of their rows', () 
 test('work that waits for a timer keeps its place through only one pause of a busy process', () =>
   onStore(4, async (db, { timers }) => {
     let pauses = 0;
-    timers.overdueTurn = () => (pauses++, new Promise((resolve) => timers.soon(resolve)));
+    timers.overdueYield = () => (pauses++, new Promise((resolve) => timers.soon(resolve)));
     const waiting = db.transact(() => timers.sleep(1000));
     const next = db.transact(async (tx) => {
       await tx.table('t').get('a');

@@ -1,8 +1,8 @@
 /** Yields to the event loop, so that long work lets other requests run. */
 import type { Timers } from './env.ts';
 
-/** Resolves in the next turn of the event loop. */
-export const nextTurn = (timers: Pick<Timers, 'soon'>): Promise<void> =>
+/** Resolves in the next iteration of the event loop. */
+export const yieldToLoop = (timers: Pick<Timers, 'soon'>): Promise<void> =>
   new Promise((resolve) => timers.soon(resolve));
 
 /**
@@ -10,9 +10,9 @@ export const nextTurn = (timers: Pick<Timers, 'soon'>): Promise<void> =>
  * has begun by then, so calls keep their order.
  */
 export function paced<T>(timers: Timers, result: T): T | Promise<Awaited<T>> {
-  const turn = timers.overdueTurn?.() ?? null;
-  return turn === null ? result : after(turn, result);
+  const pause = timers.overdueYield?.() ?? null;
+  return pause === null ? result : after(pause, result);
 }
 
-const after = <T>(turn: Promise<void>, result: T): Promise<Awaited<T>> =>
-  Promise.resolve(result).finally(() => turn);
+const after = <T>(pause: Promise<void>, result: T): Promise<Awaited<T>> =>
+  Promise.resolve(result).finally(() => pause);
