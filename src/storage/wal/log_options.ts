@@ -8,7 +8,7 @@ export interface LogOptions {
   readonly batchBytesMax?: number;
   /**
    * Whether a single writer may be served by blocking calls while the disk is quick. Default true.
-   * Simulations turn it off; turns then start early regardless of timings.
+   * Simulations turn it off; write cycles then start early regardless of timings.
    */
   readonly blockingSync?: boolean;
   /** Returns whether background writes are running. The log then makes no blocking sync. */

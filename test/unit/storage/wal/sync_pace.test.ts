@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import { SyncPace } from '../../../../src/storage/wal/sync_pace.ts';
 
-/** Turns in microtasks before one goes through the event loop: usually, and of a writer that has long been alone. */
-const SHORT_RUN = 4;
-const LONG_RUN = 32;
+/** Cycles in microtasks before one goes through the event loop: usually, and of a writer that has long been alone. */
+const SHORT_STREAK = 4;
+const LONG_STREAK = 32;
 
 function afterLoneCopies(count: number): SyncPace {
   const pace = new SyncPace(true, { monotonicMs: () => 0 });
@@ -12,37 +12,40 @@ function afterLoneCopies(count: number): SyncPace {
   return pace;
 }
 
-function runOf(pace: SyncPace, needsSync: boolean): number {
-  let turns = 0;
-  while (turns < 1000 && pace.takeMicrotask(needsSync)) turns++;
-  return turns;
+function streakOf(pace: SyncPace, needsSync: boolean): number {
+  let cycles = 0;
+  while (cycles < 1000 && pace.takeMicrotask(needsSync)) cycles++;
+  return cycles;
 }
 
 test.each([
-  { copies: 0, needsSync: false, want: SHORT_RUN },
-  { copies: LONG_RUN - 1, needsSync: false, want: SHORT_RUN },
-  { copies: LONG_RUN, needsSync: false, want: LONG_RUN },
-  { copies: 1000, needsSync: false, want: LONG_RUN },
-  { copies: 1000, needsSync: true, want: SHORT_RUN },
-])('after $copies lone copies, sync $needsSync: runs of $want', ({ copies, needsSync, want }) => {
-  const pace = afterLoneCopies(copies);
-  expect([runOf(pace, needsSync), runOf(pace, needsSync)]).toEqual([want, want]);
-});
+  { copies: 0, needsSync: false, want: SHORT_STREAK },
+  { copies: LONG_STREAK - 1, needsSync: false, want: SHORT_STREAK },
+  { copies: LONG_STREAK, needsSync: false, want: LONG_STREAK },
+  { copies: 1000, needsSync: false, want: LONG_STREAK },
+  { copies: 1000, needsSync: true, want: SHORT_STREAK },
+])(
+  'after $copies lone copies, sync $needsSync: streaks of $want',
+  ({ copies, needsSync, want }) => {
+    const pace = afterLoneCopies(copies);
+    expect([streakOf(pace, needsSync), streakOf(pace, needsSync)]).toEqual([want, want]);
+  },
+);
 
-test('a copy of several commits ends a long run at once, and the next has to be earned anew', () => {
-  const pace = afterLoneCopies(LONG_RUN);
+test('a copy of several commits ends a long streak at once, and the next has to be earned anew', () => {
+  const pace = afterLoneCopies(LONG_STREAK);
   for (let i = 0; i < 10; i++) pace.takeMicrotask(false);
   pace.noteCopy(0, 2);
-  expect(runOf(pace, false)).toBe(0);
-  for (let i = 1; i < LONG_RUN; i++) pace.noteCopy(0, 1);
-  expect(runOf(pace, false)).toBe(SHORT_RUN);
+  expect(streakOf(pace, false)).toBe(0);
+  for (let i = 1; i < LONG_STREAK; i++) pace.noteCopy(0, 1);
+  expect(streakOf(pace, false)).toBe(SHORT_STREAK);
   pace.noteCopy(0, 1);
-  expect(runOf(pace, false)).toBe(LONG_RUN);
+  expect(streakOf(pace, false)).toBe(LONG_STREAK);
 });
 
-test('a sync does not go on with a long run of copies', () => {
-  const pace = afterLoneCopies(LONG_RUN);
-  for (let i = 0; i < SHORT_RUN; i++) pace.takeMicrotask(false);
+test('a sync does not go on with a long streak of copies', () => {
+  const pace = afterLoneCopies(LONG_STREAK);
+  for (let i = 0; i < SHORT_STREAK; i++) pace.takeMicrotask(false);
   expect(pace.takeMicrotask(true)).toBe(false);
 });
 
@@ -56,10 +59,10 @@ test.each([
 ])('syncs of $syncMs ms and commits of $commitMs ms overlap: $want', ({ want, ...times }) => {
   let nowMs = 0;
   const pace = new SyncPace(true, { monotonicMs: () => nowMs });
-  for (let turn = 0; turn < 100; turn++) {
+  for (let cycle = 0; cycle < 100; cycle++) {
     for (let i = 0; i < 64; i++, nowMs += times.commitMs) pace.noteCommit();
     pace.noteSync(times.syncMs);
-    pace.noteTurn(64, 0);
+    pace.noteCycle(64, 0);
   }
   expect([pace.startsEarly(31), pace.startsEarly(32)]).toEqual([false, want]);
 });
@@ -82,7 +85,7 @@ test.each([
     if (i >= 100) expect(pace.isBusy).toBe(pace.mayBlock);
     nowMs += 0.2;
     pace.noteSync(0.2);
-    pace.noteTurn(1, 0);
+    pace.noteCycle(1, 0);
   }
   expect(blocked).toBe(want);
 });

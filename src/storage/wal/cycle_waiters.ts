@@ -4,35 +4,35 @@
 import type { StoreException } from '../../io/index.ts';
 
 interface Waiter {
-  readonly turn: number;
+  readonly cycle: number;
   readonly needsSync: boolean;
   readonly resolve: () => void;
   readonly reject: (error: StoreException) => void;
 }
 
-export class TurnWaiters {
+export class CycleWaiters {
   #waiters: Waiter[] = [];
 
   get count(): number {
     return this.#waiters.length;
   }
 
-  /** Resolves at the end of this turn or a later one; with `needsSync`, of one that synced. */
-  add(turn: number, needsSync: boolean): Promise<void> {
+  /** Resolves at the end of this cycle or a later one; with `needsSync`, of one that synced. */
+  add(cycle: number, needsSync: boolean): Promise<void> {
     return new Promise<void>((resolve, reject) => {
-      this.#waiters.push({ turn, needsSync, resolve, reject });
+      this.#waiters.push({ cycle, needsSync, resolve, reject });
     });
   }
 
   /**
-   * Wakes the waiters that this turn has served. Returns whether one still needs a sync: the turn
+   * Wakes the waiters that this cycle has served. Returns whether one still needs a sync: the cycle
    * may have cleared the request of a waiter that came too late for it.
    */
-  wake(turn: number, isSynced: boolean): boolean {
+  wake(cycle: number, isSynced: boolean): boolean {
     const waiting: Waiter[] = [];
     let needsSync = false;
     for (const waiter of this.#waiters) {
-      if (waiter.turn <= turn && (isSynced || !waiter.needsSync)) {
+      if (waiter.cycle <= cycle && (isSynced || !waiter.needsSync)) {
         waiter.resolve();
         continue;
       }
