@@ -3,8 +3,9 @@ import { yieldToLoop } from './event_loop.ts';
 import type { Env, Executor, Job } from './env.ts';
 
 /**
- * Jobs start in a later turn and run interleaved with everything else. Input and result are cloned as they would be
- * on the way to a worker, so that code which only works inline fails here too.
+ * Jobs start in a later iteration of the event loop, and run interleaved with everything else.
+ * Input and result are cloned as they would be for a worker, so that code which only works inline
+ * fails here too.
  */
 export class InlineExecutor implements Executor {
   readonly #env: () => Env;

@@ -21,7 +21,10 @@ export class Meter {
     this.#steps += steps;
   }
 
-  /** Charges the first row for building so many filters or ranges, which precedes it in its turn. */
+  /**
+   * Charges the first row for building so many filters or ranges, because the scan does not yield
+   * between the two.
+   */
   addBuilt(count: number): void {
     this.#steps += count * STEPS_PER_BUILT;
   }

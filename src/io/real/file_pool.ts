@@ -139,9 +139,9 @@ export class FilePool implements DescriptorPool {
 
   /** Returns false if every descriptor is in use or cannot be opened again. */
   #evictOne(): boolean {
-    let turnsLeft = 2 * this.#open.size;
+    let visitsLeft = 2 * this.#open.size;
     for (const file of this.#open) {
-      if (turnsLeft-- === 0) break;
+      if (visitsLeft-- === 0) break;
       this.#open.delete(file);
       if (!file.wasRead && file.evict()) return true;
       file.wasRead = false;

@@ -11,7 +11,7 @@ const STRIDE_MS = 0.25;
 export class TimeSlice {
   readonly #nowMs: () => number;
   readonly #yieldToLoop: () => Promise<void>;
-  #turn: Promise<void> | null = null;
+  #pendingYield: Promise<void> | null = null;
   #dueMs = 0;
   #readMs = 0;
   #stride = 1;
@@ -30,10 +30,10 @@ export class TimeSlice {
   #check(): Promise<void> | null {
     const nowMs = this.#nowMs();
     if (nowMs >= this.#dueMs) {
-      if (this.#turn !== null) return this.#turn;
+      if (this.#pendingYield !== null) return this.#pendingYield;
       this.#dueMs = nowMs + HALF_SLICE_MS;
-      this.#turn = this.#yieldToLoop().then(() => {
-        this.#turn = null;
+      this.#pendingYield = this.#yieldToLoop().then(() => {
+        this.#pendingYield = null;
         this.#dueMs = this.#nowMs() + HALF_SLICE_MS;
       });
     }

@@ -2,16 +2,18 @@
  * Virtual time. Events wait in a heap ordered by (time, order of arrival); nothing runs until somebody drives the
  * scheduler. Between two events all promises that can go on do so, hence a run depends on nothing but its seed.
  *
- * How promises are let through: an event runs in a `nextTick` callback and then queues a microtask that asks for the
- * next one. Node empties the whole microtask queue before it looks at ticks again, so that needs no turn of the
- * event loop (measured: 1.4 million awaited sleeps a second). Every `EVENTS_PER_TURN` events a real turn is taken, so that signals and a test runner's own timers still get through.
+ * An event runs in a `nextTick` callback, and then queues a microtask that schedules the next one.
+ * Node empties the whole microtask queue before it runs further ticks, so promises settle without
+ * an iteration of the event loop (measured: 1.4 million awaited sleeps a second). Every
+ * `EVENTS_PER_YIELD` events the scheduler yields to the real event loop, so that signals and a test
+ * runner's own timers still get through.
  */
 import { hasTicks } from '../microtask.ts';
 import { toError } from '../realms.ts';
 import type { Timer, Timers } from '../env.ts';
 import { InvariantError } from '../errors.ts';
 
-const EVENTS_PER_TURN = 4096;
+const EVENTS_PER_YIELD = 4096;
 const HOUR_MS = 3_600_000;
 
 /** What was awaited cannot happen: nothing is left to run, or the limit of virtual time is used up. */
@@ -175,7 +177,7 @@ export class SimTimers implements Timers {
 
   #pump(next: () => 'done' | 'more'): Promise<void> {
     return new Promise((resolve, reject) => {
-      const turn = (): void => {
+      const step = (): void => {
         if (hasTicks()) return hop();
         try {
           if (next() === 'done') return resolve();
@@ -183,10 +185,10 @@ export class SimTimers implements Timers {
         } catch (error) {
           return reject(toError(error));
         }
-        if (this.#eventCount % EVENTS_PER_TURN === 0) setImmediate(hop);
+        if (this.#eventCount % EVENTS_PER_YIELD === 0) setImmediate(hop);
         else hop();
       };
-      const tick = (): void => process.nextTick(turn);
+      const tick = (): void => process.nextTick(step);
       const hop = (): void => queueMicrotask(tick);
       hop();
     });

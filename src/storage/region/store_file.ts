@@ -185,7 +185,7 @@ export class StoreFile {
 
   /**
    * Begins to open a large file that was just written. Otherwise each of the first gets would wait
-   * for that with a reader of its own, and all would resume in one turn of the event loop.
+   * for that with a reader of its own, and all would resume in one iteration of the event loop.
    */
   openAhead(): void {
     // The first read tries again, and reports the error.

@@ -11,7 +11,7 @@ function reads(pace: ReadPace, count: number, elapsedMs: number, bytes = 65_536)
   }).join('');
 }
 
-test('fast reads are made in the thread, but others have their turn after 256 or 2 ms', () => {
+test('fast reads are made in the thread, but the event loop runs after 256 or 2 ms', () => {
   expect(reads(new ReadPace(), 33 * 10, 1 / 16)).toMatch(/^(t{32}p){10}$/);
   expect(reads(new ReadPace(), 257 * 10, 0.001)).toMatch(/^(t{256}p){10}$/);
 });

@@ -5,16 +5,16 @@ import { TimeSlice } from '../../../src/io/real/time_slice.ts';
 async function run(callMs: number, isFree: boolean) {
   const counts = { waits: 0, clockReads: 0 };
   let nowMs = 0;
-  let turn = () => undefined;
+  let runLoop = () => undefined;
   const slice = new TimeSlice(
     () => (counts.clockReads++, nowMs),
-    () => new Promise((resolve) => (turn = resolve)),
+    () => new Promise((resolve) => (runLoop = resolve)),
   );
   for (; nowMs < 1000; nowMs += callMs) {
     const overdue = slice.overdueYield();
     if (overdue === null && !isFree) continue;
     counts.waits += Number(overdue !== null);
-    turn();
+    runLoop();
     await overdue;
   }
   return counts;

@@ -15,7 +15,7 @@ type Fault = 'applied' | 'dropped' | 'late';
 
 const stores: { close(): Promise<void> }[] = [];
 afterEach(() => Promise.all(stores.splice(0).map((store) => store.close())));
-const turn = () => new Promise((resolve) => setImmediate(resolve));
+const nextIteration = () => new Promise((resolve) => setImmediate(resolve));
 
 async function cluster() {
   const store = await open();
@@ -58,7 +58,7 @@ async function cluster() {
         timers: {
           after: (_ms, task) => (tasks.add(task), { cancel: () => void tasks.delete(task) }),
           soon: (task) => void setImmediate(task),
-          sleep: async () => void (await turn()),
+          sleep: async () => void (await nextIteration()),
         },
       },
     });
@@ -72,7 +72,7 @@ async function cluster() {
       async pass(ms: number) {
         state.monotonicMs += ms;
         for (const task of [...tasks]) if (tasks.delete(task)) task();
-        do await turn();
+        do await nextIteration();
         while (state.running > 0);
       },
     };
