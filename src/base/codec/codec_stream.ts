@@ -1,8 +1,10 @@
 /**
- * What Hadoop's codecs write where nobody says how long the data is: the streams of whole cell blocks.
+ * The streams that Hadoop's codecs write when the uncompressed length is not stored beside the
+ * data, as in the cell blocks of RPC.
  *
- *     block stream   of SnappyCodec, Lz4Codec and HBase's own codecs: as in compression.ts, runs until the data ends; a run of
- *                    length 0 ends it, too (HBase: BlockDecompressorStream)
+ *     block stream   of SnappyCodec, Lz4Codec and HBase's own codecs: segments as in
+ *                    compression.ts, up to the end of the data or a segment of length 0
+ *                    (HBase: BlockDecompressorStream)
  *     frames         of ZStandardCodec: zstd frames, one after another
  */
 import { u32 } from '../cell/index.ts';

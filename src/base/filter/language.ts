@@ -5,9 +5,10 @@
  *     term   := factor (AND factor)*
  *     factor := (SKIP | WHILE) factor | Name(arguments) | (expr)
  *
- * Each run of an operator makes one FilterList. Keywords and names are case-sensitive. Arguments are strings in single
- * quotes ('' is one quote, there are no other escapes), integers, true or false, and operators; commas between them may be
- * left out. Errors name the place as a byte's offset.
+ * A chain of one operator, such as `a OR b OR c`, makes one FilterList. Keywords and names are
+ * case-sensitive. Arguments are strings in single quotes ('' is one quote, there are no other
+ * escapes), integers, true or false, and operators; commas between them may be left out. Errors
+ * give the position as a byte offset.
  */
 import { IllegalArgumentException, closest } from '../model/index.ts';
 import type { FilterListSpec, FilterSpec } from '../model/index.ts';
@@ -53,14 +54,14 @@ class LanguageParser {
   }
 
   #expression(): FilterSpec {
-    return this.#run('OR', 'MUST_PASS_ONE', () => this.#term());
+    return this.#chain('OR', 'MUST_PASS_ONE', () => this.#term());
   }
 
   #term(): FilterSpec {
-    return this.#run('AND', 'MUST_PASS_ALL', () => this.#factor());
+    return this.#chain('AND', 'MUST_PASS_ALL', () => this.#factor());
   }
 
-  #run(
+  #chain(
     keyword: string,
     operator: FilterListSpec['operator'],
     operand: () => FilterSpec,

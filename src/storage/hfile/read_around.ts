@@ -10,8 +10,8 @@ import { holds } from './read_ahead.ts';
 import type { FileRange, ReadRange } from './read_ahead.ts';
 import type { RowBlock } from './rows/row_block.ts';
 
-const RUN_BYTES = 1024 * 1024;
-const RUNS_MAX = 8;
+const READ_BYTES = 1024 * 1024;
+const READS_MAX = 8;
 const MISSES_MIN = 16;
 const MISSED_SHARE_MIN = 1 / 128;
 
@@ -34,7 +34,7 @@ interface RangeRead {
 /** One for each open file. */
 export class ReadAround {
   readonly #file: ReadFile;
-  readonly #runs = new Set<RangeRead>();
+  readonly #inFlight = new Set<RangeRead>();
   #misses = 0;
   #missedBytes = 0;
 
@@ -43,14 +43,15 @@ export class ReadAround {
   }
 
   /** Returns the read under way that will cache the block at this offset, or null. It never rejects. */
-  runOf(offset: number): Promise<void> | null {
-    for (const run of this.#runs) if (run.from <= offset && offset < run.to) return run.done;
+  pendingReadOf(offset: number): Promise<void> | null {
+    for (const read of this.#inFlight)
+      if (read.from <= offset && offset < read.to) return read.done;
     return null;
   }
 
   /** The oldest read under way, if no further one can begin; else null. It never rejects. */
   get backlog(): Promise<void> | null {
-    return this.#runs.size < RUNS_MAX ? null : this.#runs.values().next().value!.done;
+    return this.#inFlight.size < READS_MAX ? null : this.#inFlight.values().next().value!.done;
   }
 
   /** Counts a data block that was not cached, and begins to read around it if that pays. */
@@ -59,17 +60,19 @@ export class ReadAround {
     this.#missedBytes += sizes[index]!;
     if (++this.#misses < MISSES_MIN || !this.hasRoom) return;
     if (this.#missedBytes < MISSED_SHARE_MIN * this.#file.sizeBytes) return;
-    if (this.#runs.size === RUNS_MAX || this.runOf(offsets[index]!) !== null) return;
-    // Runs are aligned in the file, so that those of two misses do not overlap.
-    const part = (entry: number): number => Math.floor(offsets[entry]! / RUN_BYTES);
+    if (this.#inFlight.size === READS_MAX || this.pendingReadOf(offsets[index]!) !== null) return;
+    // Reads are aligned in the file, so that those of two misses do not overlap.
+    const part = (entry: number): number => Math.floor(offsets[entry]! / READ_BYTES);
     let [first, last] = [index, index];
     while (first > 0 && part(first - 1) === part(index)) first--;
     while (last + 1 < count && part(last + 1) === part(index)) last++;
     if (first === last) return;
     const [from, to] = [offsets[first]!, offsets[last]! + sizes[last]!];
-    const done = this.#read(chunk, first, last, to - from).finally(() => this.#runs.delete(run));
-    const run: RangeRead = { from, to, done };
-    this.#runs.add(run);
+    const done = this.#read(chunk, first, last, to - from).finally(() =>
+      this.#inFlight.delete(read),
+    );
+    const read: RangeRead = { from, to, done };
+    this.#inFlight.add(read);
   }
 
   /**
@@ -77,7 +80,7 @@ export class ReadAround {
    */
   get hasRoom(): boolean {
     const { trailer, cached } = this.#file;
-    return cached.hasRoomFor(trailer.plainSize, RUNS_MAX * RUN_BYTES);
+    return cached.hasRoomFor(trailer.plainSize, READS_MAX * READ_BYTES);
   }
 
   /** A block that cannot be read is left out: the get that needs it reports the error. */

@@ -24,7 +24,7 @@ export const STORE_ENTRIES: readonly string[] = [...MANAGED, 'cellar-manifest.co
 export const RESERVE_NAME = 'cellar.reserve';
 
 const TRANSACTION_FOLDER = /^\d+$/;
-const RUN_FILE = /^run-\d+-\d+-\d+$/;
+const SPILL_FILE = /^run-\d+-\d+-\d+$/;
 
 /**
  * Returns the real path of `path`, whose last parts need not exist. A relative path stays relative
@@ -176,8 +176,8 @@ export async function removeSpills(
   const names = id === null ? await listIfFolder(fs, layout.transactions) : [String(id)];
   for (const name of names.filter((one) => TRANSACTION_FOLDER.test(one))) {
     const folder = `${layout.transactions}/${name}`;
-    const runs = (await listIfFolder(fs, folder)).filter((one) => RUN_FILE.test(one));
-    for (const run of runs) await fs.remove(`${folder}/${run}`);
+    const spills = (await listIfFolder(fs, folder)).filter((one) => SPILL_FILE.test(one));
+    for (const spill of spills) await fs.remove(`${folder}/${spill}`);
     await removeIfEmpty(fs, folder);
   }
   if (id === null) await removeIfEmpty(fs, layout.transactions);

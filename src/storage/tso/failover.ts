@@ -152,7 +152,7 @@ export class FailoverOracle {
   }
 
   /**
-   * Returns a run of TSOs above all that any process returned before this call. Throws
+   * Returns a range of TSOs above all that any process returned before this call. Throws
    * TsoNotCalibrated unless the cluster confirms this process as master, and as `Oracle.allocate`.
    */
   allocate(count: number): Promise<{ first: bigint; last: bigint }> {

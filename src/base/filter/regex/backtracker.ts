@@ -62,7 +62,7 @@ export class Backtracker {
     this.#stepsMax = Math.min(own, stepsAllowed(length, spent));
     const last = this.#program.isAnchored ? 0 : length;
     const { firstSet } = this.#program;
-    // A run that fails restores every slot, so one fill serves all starts.
+    // An attempt that fails restores every slot, so one fill serves all starts.
     this.#slots.fill(-1);
     this.#depth = 0;
     try {

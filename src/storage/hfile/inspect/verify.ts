@@ -16,7 +16,7 @@ import { type IndexedBlock, indexedBlocks } from './data_index.ts';
  * The size of one read. Reads are synchronous, so that the bytes are still in the worker's CPU
  * cache when they are checked. The operating system reads ahead.
  */
-const RUN_BYTES: number = 288 * 1024;
+const READ_BYTES: number = 288 * 1024;
 
 export interface VerifyRange {
   /** The blocks that start in [from, to) are verified. */
@@ -37,12 +37,12 @@ export async function verifyRange(reader: HFileReader, range: VerifyRange): Prom
   // Not a Buffer, whose views take longer to make.
   let buf = new Uint8Array(0);
   for await (const leaf of indexedBlocks(reader, range.from, range.to)) {
-    for (const run of runsOf(leaf)) {
-      const { offset } = run[0]!;
-      const size = run.at(-1)!.offset + run.at(-1)!.sizeOnDisk - offset;
-      if (buf.length < size) buf = new Uint8Array(Math.max(size, RUN_BYTES));
+    for (const group of groupBlocks(leaf)) {
+      const { offset } = group[0]!;
+      const size = group.at(-1)!.offset + group.at(-1)!.sizeOnDisk - offset;
+      if (buf.length < size) buf = new Uint8Array(Math.max(size, READ_BYTES));
       reader.readIntoSync(buf.subarray(0, size), offset);
-      for (const block of run) {
+      for (const block of group) {
         const at = block.offset - offset;
         const stored = buf.subarray(at, at + block.sizeOnDisk);
         if (range.depth === 'checksums') {
@@ -98,15 +98,15 @@ async function verifyOtherBlocks(reader: HFileReader, { from, to }: VerifyRange)
   }
 }
 
-/** Splits blocks into runs of neighbours that span at most RUN_BYTES, or one larger block. */
-function* runsOf(all: readonly IndexedBlock[]): Generator<IndexedBlock[]> {
-  let run: IndexedBlock[] = [];
+/** Splits blocks into groups of neighbours that span at most READ_BYTES, or one larger block. */
+function* groupBlocks(all: readonly IndexedBlock[]): Generator<IndexedBlock[]> {
+  let group: IndexedBlock[] = [];
   for (const block of all) {
-    if (run.length > 0 && block.offset + block.sizeOnDisk - run[0]!.offset > RUN_BYTES) {
-      yield run;
-      run = [];
+    if (group.length > 0 && block.offset + block.sizeOnDisk - group[0]!.offset > READ_BYTES) {
+      yield group;
+      group = [];
     }
-    run.push(block);
+    group.push(block);
   }
-  yield run;
+  yield group;
 }

@@ -41,7 +41,7 @@ import { NO_PREFIX, RowPrefixes } from './row_prefixes.ts';
 
 /**
  * The positions that are searched linearly for a source that has moved. A binary search covers the
- * rest, as with the many runs of a large transaction.
+ * rest, as with the many sorted files of a large transaction.
  */
 const LINEAR_SEARCH_MAX = 8;
 /** Row prefixes are recomputed after failing this many times to tell two rows apart. */

@@ -190,7 +190,7 @@ test.each([1, 2, 3])('order holds under skew, pauses and lost writes, seed %i', 
       const call = node.oracle.allocate(1 + random.int(3));
       calls.push(
         call.then(
-          (run) => grants.push({ ...run, began, ended: time++ }),
+          (range) => grants.push({ ...range, began, ended: time++ }),
           (error) => expect(error.code).toBe('TsoNotCalibrated'),
         ),
       );
