@@ -1,7 +1,13 @@
-/** Damage found by a pure decoder that does not know where its bytes came from; the reader adds file and offset. */
+/**
+ * Errors of decoders. A decoder does not know where its bytes came from, so the file's reader adds
+ * the path and the offset with `locate`.
+ */
 import { CorruptionException, StoreException, isError } from '../../io/index.ts';
 
-/** `locate` turns it into a CorruptionException; only of stream codecs it leaves this folder, and is caught with all others. */
+/**
+ * Damaged input. `locate` turns it into a CorruptionException. The callers of stream codecs instead
+ * catch it together with all other errors.
+ */
 export class FormatFault extends Error {
   override readonly name = 'FormatFault';
 }

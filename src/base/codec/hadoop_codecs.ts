@@ -1,8 +1,9 @@
 /**
- * The compression codecs of Hadoop and HBase by the names of their Java classes, which cell blocks and SequenceFiles name. The
- * same stream has several: Hadoop's own comes first.
+ * Finds a compression codec of Hadoop or HBase by the name of its Java class, which is how cell
+ * blocks and SequenceFiles identify it. Where several classes write the same stream, Hadoop's own
+ * is listed first.
  *
- *     class, behind org.apache.hadoop.                                        stream
+ *     class, after org.apache.hadoop.                                         stream
  *     io.compress.{DefaultCodec, DeflateCodec}                                zlib
  *     io.compress.GzipCodec, hbase.io.compress.ReusableStreamGzipCodec        gzip
  *     io.compress.SnappyCodec, hbase.io.compress.{xerial, aircompressor}.SnappyCodec

@@ -1,6 +1,7 @@
 /**
- * The outside of zstd frames (RFC 8878 section 3.1.1), little-endian: the library allocates what a frame says, so that what it
- * says is looked at before.
+ * Parses the headers of zstd frames and of their blocks (RFC 8878 section 3.1.1). The library
+ * allocates whatever size a frame declares, so that size is checked first. Integers are
+ * little-endian.
  *
  *     u32 magic · u8 descriptor · [u8 window, unless single segment] · [0, 1, 2, 4 bytes dictionary] · [content size]
  *     blocks { u24: bit 0 last, bits 1-2 type (0 raw, 1 one byte repeated, 2 compressed), then size } · [u32 checksum]

@@ -1,4 +1,7 @@
-/** Filters from their specs: what builders, the filter language and the wire have in common. */
+/**
+ * Builds a filter from its spec, the plain data that builders, the filter language and the wire all
+ * produce.
+ */
 import { isBytes, shortLived } from '../../io/index.ts';
 import { compareBytes, equalBytes, toStringBinary } from '../cell/index.ts';
 import {

@@ -1,4 +1,7 @@
-/** Parts of a cell under a view, and places to seek to: small helpers, all without allocation. */
+/**
+ * Helpers for filters: they compare the parts of a `CellView`, and compare and keep seek hints.
+ * None of them allocates.
+ */
 import { KeptBytes, SeekTarget, TIMESTAMP_SIZE, compareRanges, u32 } from '../cell/index.ts';
 import type { CellView, SeekKey } from '../cell/index.ts';
 

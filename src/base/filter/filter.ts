@@ -1,4 +1,7 @@
-/** The life cycle of a filter, from `model`, and what every filter here shares. */
+/**
+ * `BaseFilter` and the helpers that all filters share. The filter interface and its return codes
+ * are re-exported from `base/model`.
+ */
 import type { CellView, SeekKey } from '../cell/index.ts';
 import { FILTER_INCLUDE, FILTER_INCLUDE_AND_SEEK_NEXT_ROW } from '../model/index.ts';
 import type { CellFilter, FilterCode, RowCells } from '../model/index.ts';

@@ -1,4 +1,7 @@
-/** FilterList with both operators: how codes, hints and rows of several filters become one. */
+/**
+ * FilterList, with MUST_PASS_ALL and MUST_PASS_ONE. It combines the return codes, seek hints and
+ * row decisions of its members.
+ */
 import { KeptBytes, LATEST_HIGH, LATEST_LOW, compareRanges } from '../cell/index.ts';
 import type { CellView, SeekKey } from '../cell/index.ts';
 import {

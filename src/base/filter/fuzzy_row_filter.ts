@@ -1,8 +1,10 @@
 /**
- * FuzzyRowFilter: rows that agree with one of several patterns in their fixed bytes, with a seek to the next row that may.
+ * FuzzyRowFilter passes the rows that match one of several patterns in its fixed bytes. From any
+ * other row it seeks to the next one that could match.
  *
- * As in HBase a row is compared only as far as both it and the pattern reach, so a row that is shorter than the pattern
- * may match; the seek goes by rows of full length and may pass over such short rows.
+ * As in HBase, a row and a pattern are compared only up to the shorter one's length, so a row that
+ * is shorter than the pattern can match. Seek targets have the pattern's full length, so a seek may
+ * skip such a short row.
  */
 import { SeekTarget, afterPrefix, compareRanges } from '../cell/index.ts';
 import type { CellView, SeekKey } from '../cell/index.ts';

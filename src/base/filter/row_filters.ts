@@ -142,7 +142,7 @@ export class RowFilter extends BaseFilter {
   }
 }
 
-/** Steps of chance: a float's, as HBase draws one. */
+/** The number of distinct random values. HBase draws a float, which has as many. */
 const CHANCE_STEPS = 2 ** 24;
 
 /** Each row with the chance given; below 0 none, above 1 every one. */

@@ -1,4 +1,7 @@
-/** As in HBase, a filter takes a column that the read does not select for missing. */
+/**
+ * Lists the columns whose cells a filter tests. As in HBase, a filter treats a column that the read
+ * does not select as missing, so a caller that chooses the read's columns must add these.
+ */
 import { isBytes } from '../../io/index.ts';
 import type { Column, FilterInput, FilterSpec } from '../model/index.ts';
 import { filterMaker } from './build.ts';

@@ -1,6 +1,10 @@
 /**
- * SkipFilter and WhileMatchFilter. As in HBase neither hands on hints or `filterRowCells`, SkipFilter not the row key, and
- * the filter within is not told of a reversed scan; every code but a plain "include" counts as a cell dropped.
+ * SkipFilter and WhileMatchFilter, which each wrap another filter. As in HBase:
+ *
+ * - Neither forwards seek hints or `filterRowCells`, and SkipFilter does not forward
+ *   `filterRowKey`.
+ * - The wrapped filter does not learn that a scan is reversed.
+ * - Every return code other than FILTER_INCLUDE counts as a dropped cell.
  */
 import type { CellView } from '../cell/index.ts';
 import { FILTER_INCLUDE } from '../model/index.ts';

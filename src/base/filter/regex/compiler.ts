@@ -1,13 +1,14 @@
 /**
- * Regular expressions as programs: what both matchers run.
+ * Compiles a regular expression's tree into a program, which automaton.ts or backtracker.ts runs. A
+ * *place* is an anchor or a boundary, such as `^` or `\b` (places.ts).
  *
  *     op        x            y           what it does
  *     SET       set          –           takes a character of the set
  *     PLACE     place        unix lines  holds at this place
  *     SPLIT     first choice second      goes on at either
  *     JUMP      target       –
- *     SAVE      slot         –           notes the place (groups)
- *     PROGRESS  slot         –           holds if the place has moved since the slot was noted
+ *     SAVE      slot         –           saves the position (groups)
+ *     PROGRESS  slot         –           holds if the position has moved since the slot was saved
  *     LOOK      end          kind        the program up to `end` must (not) match from here or up to here
  *     ATOMIC    end          –           takes the first match of the program up to `end`
  *     BACK      group        case kind   takes what the group took

@@ -1,4 +1,7 @@
-/** Whether a place of a regular expression is here. HBase runs java.util.regex: its nodes Begin, Caret, Dollar, Bound. */
+/**
+ * Tests whether an anchor or a boundary, such as `^`, `$` or `\b`, holds at a position of the text.
+ * It follows the nodes Begin, Caret, Dollar and Bound of java.util.regex, which HBase uses.
+ */
 import {
   LINE_START,
   NO_WORD_BOUNDARY,
