@@ -1,7 +1,10 @@
-/** Descriptors that are no files of a store: those of sockets. */
+/** Writes directly to the non-blocking descriptor of a socket. */
 import { writeSync } from 'node:fs';
 
-/** Bytes of `bytes[at, at + length)` that a descriptor which never blocks has taken; 0 if it is full. Throws the system's error. */
+/**
+ * Writes `bytes[at, at + length)` without blocking. Returns the number of bytes written, which is 0
+ * if the descriptor's buffer is full. Throws the system's error.
+ */
 export function offerBytes(
   descriptor: number,
   bytes: Uint8Array,

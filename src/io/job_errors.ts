@@ -1,4 +1,6 @@
-/** Errors on their way from a worker: as plain data, and made into their class again. */
+/**
+ * Carries an error from a worker to the main thread as plain data, and restores its class there.
+ */
 import { types } from 'node:util';
 import type { ErrorClasses } from './env.ts';
 import {

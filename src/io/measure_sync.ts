@@ -1,4 +1,4 @@
-/** How long this medium takes to make a write durable, and whether it seems to do so at all. */
+/** Measures how long a disk takes to sync a write, and whether it seems to sync at all. */
 import type { Env } from './env.ts';
 
 export interface SyncMeasure {

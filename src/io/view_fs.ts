@@ -1,8 +1,9 @@
 /**
- * A file system for looking at files in place without changing them: what is written goes into memory. A file of the machine is
- * brought in by a link; it is read where it lies, and copied into memory when somebody writes to it.
+ * A copy-on-write view of real files, so that a store can be opened on them without changing them.
  *
- * Paths below `root` are the view's own; all others are those of the machine, to read only.
+ * Paths below `root` belong to the view, and writes there go into memory. `link` adds a real file
+ * to the view. That file is read in place, and is copied into memory when it is opened for writing.
+ * All other paths name real files, and are read-only.
  */
 import type {
   Env,

@@ -1,6 +1,7 @@
 /**
- * The entry of a worker thread. Started by `WorkerPool` only, from the built output: from one file with all jobs in it where
- * the build has made it (scripts/bundle.mjs), which spares two thirds of the time, else from the modules.
+ * The entry point of a worker thread, which only `WorkerPool` starts, from the built output. It
+ * loads the jobs from their bundle if the build has made one (scripts/bundle.mjs), which saves two
+ * thirds of the time. Otherwise it loads their modules.
  */
 import { fileURLToPath } from 'node:url';
 import { hasModules, runCompiled } from './compiled_program.ts';

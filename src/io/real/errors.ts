@@ -1,4 +1,4 @@
-/** From the system's errors to ours. */
+/** Converts the system's errors, such as ENOSPC, into Cellar's exceptions. */
 import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { dirname, resolve } from 'node:path';

@@ -1,6 +1,7 @@
 /**
- * An open file on `node:fs`. The log does one write and one sync a group commit, so a call costs one promise and no
- * more: callbacks on a numeric descriptor, no `FileHandle` of Node's.
+ * An open file on `node:fs`. The WAL makes one write and one sync for each group commit, so calls
+ * must be cheap. They use callbacks on a numeric descriptor instead of Node's `FileHandle`, and
+ * cost one promise each.
  */
 import {
   closeSync,

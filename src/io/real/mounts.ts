@@ -1,4 +1,7 @@
-/** Tells the disks and file servers of a machine apart without a call to any, which could hang. */
+/**
+ * Finds the disk or file server that holds a path. It makes no call on the path itself, because a
+ * call to a file server can hang.
+ */
 import { readFileSync } from 'node:fs';
 import { orNull } from './errors.ts';
 

@@ -1,9 +1,11 @@
 /**
- * The owner and mode of new files. What root creates in a store or in its backups goes to the
- * store's owner, whose program could otherwise no longer write there.
+ * Sets the owner and mode of new files. When root creates a file or folder in another user's store
+ * or backups, that user's program could no longer write there. So root gives the new entry to the
+ * store's owner (chown).
  *
- * That owner can replace any part of a path by a link at any time. So an entry is given away through
- * its descriptor, and only if it is new, and its folder is the owner's or is reached without a link.
+ * That owner can replace any part of a path by a symbolic link at any time. An entry's owner is
+ * therefore changed through its descriptor, and only under two conditions: the entry is new, and
+ * its folder belongs to the owner or is reached without a link.
  */
 import { accessSync, closeSync, constants, existsSync, fchmodSync, fchownSync } from 'node:fs';
 import { fstatSync, lstatSync } from 'node:fs';

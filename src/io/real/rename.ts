@@ -1,4 +1,4 @@
-/** Renames that outlast the short refusals of Windows. */
+/** Retries a rename that Windows refuses for a short time. */
 import { promises } from 'node:fs';
 import { systemCode } from './errors.ts';
 import { pause } from './timers.ts';

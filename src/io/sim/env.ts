@@ -1,4 +1,7 @@
-/** A whole machine from a seed: disk, clock, chance, time and background work, replayed to the byte. */
+/**
+ * The simulated `Env`: disk, clock, randomness, timers and background jobs. The same seed gives the
+ * same run, byte for byte.
+ */
 import type { OpenBucket } from '../bucket/bucket.ts';
 import type { Env } from '../env.ts';
 import { InlineExecutor } from '../inline_executor.ts';

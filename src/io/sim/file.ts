@@ -1,13 +1,16 @@
 /**
- * A simulated file: what is written, what is on the disk, and what is on its way there.
+ * A simulated file, which tracks the bytes that are written, being synced, and durable.
  *
- * Content is kept in pages of 8 sectors; a sector (512 bytes) is what a disk writes at once. `#pages` is what a reader
- * sees, `#durable` what the disk holds. `#dirty` names the sectors that were written and are in no sync, each sync
- * under way takes them with it as a `Layer`. `#lost` names sectors that a failed sync forgot: the page cache shows
- * them, no later sync writes them (as Linux does).
+ * Content is kept in pages of 8 sectors. A sector (512 bytes) is the unit that a disk writes.
  *
- * Pages are copied on write: a page that two places refer to is marked shared and never changed again. So a crash, which
- * is a copy of everything, costs a reference a page.
+ *     #pages     the content that a reader sees
+ *     #durable   the content on the disk
+ *     #dirty     the sectors that were written and are in no sync; a sync takes them as a `Layer`
+ *     #lost      the sectors that a failed sync dropped. As on Linux, the page cache still shows
+ *                them, but no later sync writes them.
+ *
+ * Pages are copied on write: a page with two references is marked shared and never changed again.
+ * So a crash, which copies everything, costs one reference for each page.
  */
 import { invariant, unreadable } from '../errors.ts';
 import type { SeededRandom } from './random.ts';

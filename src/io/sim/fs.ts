@@ -1,10 +1,12 @@
 /**
- * A file system in memory that knows what is written and what is on the disk, for the simulator and for tests; without
- * timers and faults it is also the file system of stores in memory.
+ * A file system in memory that distinguishes written data from durable data, for the simulator and
+ * for tests. Without timers and faults, it is also the file system of stores in memory.
  *
- * With timers, an asynchronous operation takes effect when its event runs, after a delay drawn from the seed; so the
- * order of operations under way varies by seed and never otherwise. Without, it takes effect in the call. Synchronous
- * operations take effect at once. Not kept: symbolic links, rights, times other than the last write.
+ * With timers, an asynchronous operation takes effect when its event runs, after a delay drawn from
+ * the seed. The order of concurrent operations thus depends on the seed alone. Without timers, an
+ * operation takes effect during the call, as synchronous ones always do.
+ *
+ * Symbolic links, permissions, and times other than that of the last write are not simulated.
  */
 import { createHash } from 'node:crypto';
 import type {

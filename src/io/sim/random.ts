@@ -1,4 +1,7 @@
-/** Chance from a seed. The generator is sfc32 (PractRand's small fast counter): 128 bits of state, three adds a number. */
+/**
+ * Random numbers from a seed. The generator is sfc32 (PractRand's small fast counter), with 128
+ * bits of state and three additions for each number.
+ */
 import type { Random } from '../env.ts';
 
 /** Numbers from the seed's start on the first draws still resemble the seed; they are thrown away. */

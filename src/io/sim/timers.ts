@@ -1,6 +1,7 @@
 /**
- * Virtual time. Events wait in a heap ordered by (time, order of arrival); nothing runs until somebody drives the
- * scheduler. Between two events all promises that can go on do so, hence a run depends on nothing but its seed.
+ * Timers in virtual time. Events wait in a heap, ordered by time and then by arrival. Nothing runs
+ * until a test drives the scheduler. Between two events, every promise that can continue does so,
+ * and so a run depends only on its seed.
  *
  * An event runs in a `nextTick` callback, and then queues a microtask that schedules the next one.
  * Node empties the whole microtask queue before it runs further ticks, so promises settle without

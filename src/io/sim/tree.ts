@@ -1,7 +1,10 @@
 /**
- * The folders of the simulated file system. An entry change (create, link, rename, remove) is seen at once and is on the
- * disk after a sync of its folder. Changes wait in one journal, in order; a rename is one change of two entries. Two
- * changes of one entry keep their order on the disk: what makes the later durable makes the earlier durable too.
+ * The folders of the simulated file system. A change of an entry (create, link, rename, remove) is
+ * visible at once, and durable after a sync of its folder. Until then it waits in one ordered
+ * journal. A rename is one change of two entries.
+ *
+ * Two changes of one entry reach the disk in order: a sync that makes the later one durable does
+ * the same for the earlier one.
  */
 import type { SeededRandom } from './random.ts';
 import type { SimFile } from './file.ts';
