@@ -1,7 +1,7 @@
 /**
- * The options of a get that only names columns, as one text: the names, separated by spaces. Typed
- * tables read the same columns again and again, so both sides keep the conversion. Only transactions
- * use this form.
+ * A short wire form for the options of a get that only names columns: one string of the names,
+ * separated by spaces. Typed tables read the same columns again and again, so client and server
+ * both cache the conversion. Only transactions use this form.
  */
 import { prepareColumns } from '../../base/model/read_spec.ts';
 import type { ReadOptions, ReadSpec } from '../../base/model/index.ts';

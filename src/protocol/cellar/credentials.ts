@@ -1,4 +1,4 @@
-/** Why a client is not admitted, and the remedy, which the server and its clients word alike. */
+/** The messages that say why a client is refused and how to admit it, for server and clients. */
 
 /** Returns why a request with this Authorization header was not authenticated. */
 export function credentialsRefusal(authorization: string | undefined): string {

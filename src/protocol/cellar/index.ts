@@ -1,13 +1,14 @@
 /**
- * Cellar's extension of the native RPC. A server announces its version in a field that HBase's
- * messages do not have, of GetMetaRegionLocationsResponse and of the meta-region-server znode.
- * CellarService has one method, Invoke, which calls a method of the embedded API:
+ * Cellar's extension of HBase's native RPC. A server announces the extension's version in an extra
+ * field of GetMetaRegionLocationsResponse and of the meta-region-server znode. CellarService has
+ * one method, Invoke, which calls a method of the embedded API:
  *
  *     request    the values [authorization, target, method, arguments, scope, number, follows]
  *     response   the values [true, result] or [false, error], after any number of [PART, part]
  *
- * `scope` names the transactions from whose retried work the call comes. `number` counts the calls of
- * the connection, and `follows` is that of the unanswered call before it, or 0.
+ * `scope` lists the transactions from whose retried callbacks the call comes (io/work_scope.ts).
+ * `number` counts the calls of the connection. `follows` is the number of the unanswered call
+ * before this one, or 0.
  *
  * A client's first call on each socket is the session's `hello`, in which both sides name their
  * protocol (io/version.ts).

@@ -9,10 +9,11 @@
  *
  * Conditions may have filters, so each is taken from the values too.
  *
- * The operations of a `batch` are one call of the API. Any other call is a group, which is named after
- * its first write. Each write is a call of the API of its own, with any method. If it is of another
- * table than the write before it, its kind has the flag `OTHER_TABLE`, and it first takes the table's
- * name from the values. The server responds in parts, so that no write waits for the others.
+ * A call is a batch or a group. The operations of a `batch` are one call of the API. A *group*
+ * carries independent writes, each of which is a call of the API with any method. The group's
+ * target and method are those of its first write. If a write is for another table than the one
+ * before it, its kind has the flag `OTHER_TABLE`, and it first takes the table's name from the
+ * values. The server responds in parts, so that no write waits for the others.
  */
 import { WriteRequest, forRowsWrite, toRequest, toRowConditions } from '../../base/calls/index.ts';
 import type { BatchRequest } from '../../base/calls/index.ts';

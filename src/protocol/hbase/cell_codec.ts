@@ -1,7 +1,7 @@
 /**
- * Cell blocks. Inside the server cells are always KeyValues, each behind its 4-byte length,
- * which is what KeyValueCodec sends; the other codecs are turned into it and from it. No count stands in front: a block is
- * read until it ends. Integers big-endian.
+ * The codecs of RPC cell blocks. Inside the server, a cell is always a KeyValue after its 4-byte
+ * length, which is what KeyValueCodec sends. The other codecs are converted to and from that form.
+ * A block has no cell count, and is read until it ends. Integers are big-endian.
  *
  *     KeyValueCodec           u32 length · KeyValue without tags
  *     KeyValueCodecWithTags   u32 length · KeyValue with tags, where it has any

@@ -1,5 +1,7 @@
 /**
- * Compression of cell blocks: the block is the codec's stream over the cells, with nothing around it. Both directions of a connection use the same. Which classes are known: codec/hadoop_codecs.ts.
+ * Compression of RPC cell blocks. A compressed block is the codec's stream over the cells, without
+ * further framing. Both directions of a connection use the same codec. base/codec/hadoop_codecs.ts
+ * lists the known classes.
  */
 import zlib from 'node:zlib';
 import { hadoopStreamOf, loadHadoopCodec } from '../../base/codec/index.ts';

@@ -1,6 +1,7 @@
 /**
- * `ColumnCountOnRowFilter`: the first cells of each row and family. HBase has it among the classes that its client's tests
- * bring along, and in its packages for such tests; it is understood here so that they can run against Cellar.
+ * `ColumnCountOnRowFilter` passes the first cells of each row and family. It is one of HBase's test
+ * classes, and is in HBase's test packages. Cellar implements it so that the tests of HBase's
+ * client can run against Cellar.
  */
 import { u32 } from '../../base/cell/index.ts';
 import { BaseFilter, FILTER_INCLUDE, FILTER_NEXT_ROW } from '../../base/filter/index.ts';

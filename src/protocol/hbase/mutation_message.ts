@@ -1,6 +1,7 @@
 /**
- * Mutations from the wire (Client.proto: MutationProto) as KeyValues. Their cells come in the message, column by column, or in
- * the request's cell block, from which each mutation takes as many as it says; either way they are checked here.
+ * Reads mutations from the wire (Client.proto: MutationProto) into KeyValues, and checks their
+ * cells. The cells are either in the message, column by column, or in the request's cell block.
+ * From a cell block, each mutation takes the number of cells that it declares.
  */
 import {
   FAMILY_LENGTH_MAX,

@@ -1,6 +1,7 @@
 /**
- * Gets and scans from the wire (Client.proto: Get, Scan, Column, TimeRange, ColumnFamilyTimeRange) as the engine reads
- * them. What the message says of rows, columns and filters may stay a view of its bytes: who keeps the spec keeps them.
+ * Reads gets and scans from the wire (Client.proto: Get, Scan, Column, TimeRange,
+ * ColumnFamilyTimeRange) into the engine's read specs. A spec's rows, columns and filters may be
+ * views of the message's bytes, so a caller that keeps the spec must keep those bytes too.
  */
 import {
   LATEST_HIGH,

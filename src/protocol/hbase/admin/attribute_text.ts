@@ -1,6 +1,10 @@
 /**
- * Attributes of descriptors are bytes to HBase (ENCRYPTION_KEY, what applications keep there) and text to the store. Bytes that are no
- * UTF-8 become text one by one: ASCII as itself, 0x80 … 0xff as U+10FF80 … U+10FFFF. So does UTF-8 that has one of these.
+ * Converts the attributes of descriptors without loss between HBase's bytes and the store's
+ * strings. An attribute such as ENCRYPTION_KEY, or one of an application, may hold any bytes.
+ *
+ * Valid UTF-8 is decoded as usual. Any other value is converted byte by byte: ASCII stays as it is,
+ * and 0x80 … 0xff become U+10FF80 … U+10FFFF. So is valid UTF-8 that contains one of these code
+ * points.
  */
 import { isUtf8 } from 'node:buffer';
 
