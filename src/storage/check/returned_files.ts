@@ -1,4 +1,4 @@
-/** Finds store files that a repair has given up and that are in their place again. */
+/** Finds store files that a repair recorded as lost, and that have since reappeared. */
 import { CorruptionException } from '../../io/index.ts';
 import { type DataLayout, type FileRecord, type LostFile, lostFiles } from '../manifest/index.ts';
 import type { ManifestReader } from '../manifest/index.ts';

@@ -1,6 +1,7 @@
 /**
- * The qualifiers of a file's puts, if they are few. A get that has newer cells of all of them does
- * not ask the file. In the file info each stands after a byte with its length, in byte order.
+ * The qualifiers of a file's puts, recorded if there are few. A get skips the file if it has
+ * already found newer cells for all of them. The file info stores them in byte order, each after
+ * one byte with its length.
  */
 import { compareBytes, sameBytes } from '../../base/cell/index.ts';
 import { check } from '../../base/codec/index.ts';

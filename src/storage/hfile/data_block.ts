@@ -1,6 +1,7 @@
 /**
- * Plain cells, as unencoded data blocks and indexes have them: their order, their check, and the
- * timestamps of a stamped file. A cell is KeyValue · [u16 tags length · tags] · [vlong write number].
+ * Compares and validates cells in the unencoded layout of data blocks and indexes, and applies the
+ * `FileStamp` of a bulk-loaded or staged file to their timestamps. A cell is KeyValue · [u16 tags
+ * length · tags] · [vlong write number].
  */
 import {
   BEFORE_LOW,

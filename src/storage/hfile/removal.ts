@@ -1,6 +1,6 @@
 /**
- * Deletes store files for good. A complete file that came back after a power cut would be unknown
- * to the manifest, so recovery would keep it in lost+found.
+ * Deletes store files and syncs their folders. Without the sync, a deleted file could reappear
+ * after a power cut. The manifest would not know it, so recovery would keep it in lost+found.
  */
 import { IoException, parentOf, type FileSystem } from '../../io/index.ts';
 

@@ -1,4 +1,7 @@
-/** Recognises the folder of an export, so that neither an import nor a bulk load takes half of one. */
+/**
+ * Recognises the folder of an export, so that imports and bulk loads can refuse one that is
+ * unfinished.
+ */
 import { parentOf } from '../../io/index.ts';
 import type { FileSystem } from '../../io/index.ts';
 import { hasEntry, resolvePlace } from './places.ts';

@@ -7,9 +7,10 @@
  *     <linked>/.cellar-owner/claim     the same, of the data folder that wrote there last
  *     <linked>/.cellar-owner/LOCK      held while a data folder writes there
  *
- * A writer is refused if the claim's path is another data folder that still reaches the linked one.
- * If that folder has moved, the count decides: it grows at each open, so a copy falls behind. The
- * manifest gets a new count first, so a crash never leaves the owner behind.
+ * A data folder may not write to a linked folder whose claim names another data folder that still
+ * links to it. If the named folder has moved, the counts decide. The owner's count grows at each
+ * open, so that of a copy falls behind. A new count is written to the manifest first, so after a
+ * crash the owner's count is never below the claim's.
  */
 import { DiskFullException, FolderLockedException, IoException } from '../../io/index.ts';
 import type { FileSystem, FolderLock } from '../../io/index.ts';

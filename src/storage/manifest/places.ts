@@ -1,4 +1,7 @@
-/** Which paths in a data folder are Cellar's: the rules that every sweep and every writer obeys. */
+/**
+ * Defines which paths in a data folder Cellar manages. Cleanups and writers, such as an export,
+ * obey these rules.
+ */
 import {
   IoException,
   isAbsolutePath,

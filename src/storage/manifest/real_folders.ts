@@ -1,4 +1,8 @@
-/** Keeps long work in the folder where it began, although a deploy may switch a link on the path. */
+/**
+ * A deploy may point a symbolic link, such as `current`, at another folder while a store or a
+ * backup uses a path through it. These helpers resolve the links once, so that the work stays in
+ * the folder where it began.
+ */
 import { FileNotFoundException, isBucketUrl, overriding, parentOf } from '../../io/index.ts';
 import type { Env, FileSystem } from '../../io/index.ts';
 import { resolvePlace } from './places.ts';

@@ -1,8 +1,11 @@
 /**
- * Protects a data folder from a holder that lost its lock while it was stalled. That holder may be
- * between its check of the lock and a change. A write goes through a descriptor that is already
- * open, so it does no harm once a copy has taken the file's name. Creating, renaming or removing a
- * segment or a manifest file does no harm if no later one gets the same number.
+ * A process that stalls can lose the folder's lock to another. If it had just checked the lock, it
+ * still makes its change when it resumes. The new holder makes such a late change harmless:
+ *
+ * - A late write goes through a descriptor that is already open. So each file that may be open is
+ *   replaced by a copy under the same name.
+ * - A late create, rename or remove names a WAL segment or a manifest file by its number. So the
+ *   new holder skips the numbers that the old one may use.
  */
 import { DISPLACED_NAME, IoException, listIfFolder, parentOf } from '../../io/index.ts';
 import type { Env, FileSystem } from '../../io/index.ts';

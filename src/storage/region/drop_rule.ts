@@ -3,8 +3,9 @@
  *
  * The WAL has every cell that was ever written, but reads depend on what is left: a purged marker
  * hides no later put, and a dropped version does not return when a newer one is deleted. A list of
- * the dropped cells would be as large as they are. A rule instead names the cells that the rewrite
- * read, by their rows and write numbers, and has all that its `CompactionMatcher` decided by.
+ * the dropped cells would be as large as they are. A *drop rule* instead names the cells that the
+ * rewrite read, by their rows and write numbers. It also holds every input by which the rewrite's
+ * `CompactionMatcher` decided.
  */
 import { KeptKey, NEWEST, compareBytes, compareRanges } from '../../base/cell/index.ts';
 import { greater, highOf, isLess, joinHalves, lesser, lowOf } from '../../base/cell/index.ts';

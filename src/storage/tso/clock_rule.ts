@@ -1,7 +1,10 @@
 /**
- * The rule for a doubtful clock. Neither a deletion nor a TSO can be taken back, so a step forward
- * is confirmed only once the clock has kept to it for as long as the step was. Automatic work waits
- * for that after every step. Writes and requests wait only after a leap.
+ * Decides when to trust a wall clock that has stepped forward. The new time may be wrong, and
+ * neither a deletion nor a TSO can be taken back. So a step is *confirmed* only once the clock has
+ * kept to the new time for as long as the step was, up to a limit.
+ *
+ * Automatic work waits for that after every step. Writes and requests wait only after a *leap*, a
+ * step above `tso_clock_forward_threshold_second`.
  */
 import { TSO_KNOB_DEFAULTS } from './knobs.ts';
 

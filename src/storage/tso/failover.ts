@@ -2,13 +2,14 @@
  * One process of an oracle that fails over. The master runs an `Oracle` whose state is in the lease
  * cell; a follower watches that cell and takes over when it stops changing.
  *
- * Clocks decide only when to take over. Safety rests on `checkAndMutate`: a takeover replaces the
- * very state whose window it calibrates above, and a TSO leaves the master only after a later write
- * of its own has succeeded. So a master that was paused and replaced gives out nothing more.
+ * Clocks decide only when to take over. Safety rests on `checkAndMutate`. A new master starts above
+ * the window in the cell, and takes over only if the cell is still as it read it. A master returns
+ * a TSO only after a later write of its own has succeeded. So a master that was paused and replaced
+ * returns no further TSO.
  *
- * The master rewrites the cell four times in each lease. A follower whose clock is too far behind
- * frees the lease again. A write without a response confirms nothing: the next write's condition
- * shows its outcome.
+ * The master rewrites the cell four times in each lease period. If a follower takes over and finds
+ * its clock too far behind, it releases the lease again. A write without a response confirms
+ * nothing: the next write's condition shows its outcome.
  */
 import { setMaxListeners } from 'node:events';
 import { StoreException, toError } from '../../io/index.ts';

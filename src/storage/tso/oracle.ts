@@ -2,10 +2,12 @@
  * The store's timestamp oracle. Commits take their TSOs synchronously. TSOs for external use wait
  * until an upper bound on them, the end of the window, is on disk.
  *
- * Invariants: TSOs and the window only grow. No TSO is issued twice, even after a crash. Logical 0
- * is never issued. A TSO from `allocate`, or one that passed `publish`, is below the end of a
- * synced window. Reads advance the cursor with the clock, but that causes no save, and it is undone
- * if the clock turns out to have been far ahead. The one exception is a test fixture's `rewind`.
+ * Invariants: TSOs and the window only grow. No TSO is issued twice, even after a crash. The one
+ * exception is a test fixture's `rewind`. Logical 0 is never issued. A TSO from `allocate`, or one
+ * that passed `publish`, is below the end of a synced window.
+ *
+ * The *cursor* is the oracle's current position. Reads advance it with the clock, but that causes
+ * no save, and it is undone if the clock turns out to have been far ahead.
  */
 import {
   DiskFullException,

@@ -1,7 +1,7 @@
 /**
- * Keeps a workload from moving the oracle away from a running clock. A caller that needs a later
- * millisecond waits for the clock. The oracle moves without it only if waiting cannot help: the
- * clock stands still, as in tests, or is far behind.
+ * Keeps a workload from pushing the oracle's time ahead of the wall clock. A caller that needs a
+ * later millisecond waits for the clock. The oracle advances without the clock only if waiting
+ * cannot help: the clock stands still, as in tests, or is far behind.
  */
 import type { Env } from '../../io/index.ts';
 

@@ -1,6 +1,7 @@
 /**
  * Detects jumps of the wall clock by comparison with the monotonic clock. The new time may be
- * correct, as on a machine that has just synchronized its clock, so `clock_rule.ts` accepts it.
+ * correct, as on a machine that has just synchronized its clock, so it is accepted after the wait
+ * that `clock_rule.ts` defines.
  */
 import type { Clock } from '../../io/index.ts';
 import { JUMP_MS_MIN, STEADY_MS, isConfirmed, withoutLeap } from './clock_rule.ts';

@@ -1,6 +1,6 @@
 /**
- * A write of the WAL that has found the disk full. The zeros of a segment reserve no space on a file
- * system that copies on write, such as btrfs or ZFS.
+ * Retries a write of the WAL that has found the disk full. Segments are filled with zeros in
+ * advance, but that reserves no space on a file system that copies on write, such as btrfs or ZFS.
  *
  * The batch cannot be refused: its commits are in the memstores, and those with `ASYNC_WAL` are
  * acknowledged. It is therefore written again, with the same bytes at the same offset, until that

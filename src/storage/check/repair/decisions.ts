@@ -1,7 +1,11 @@
 /**
- * Tells from the transaction status table whose staged files an orphan is. A file does not name its
- * transaction, but all files of one have the same creation time, between its begin and its prepare,
- * and together they have its cells. The table's layout is in core/two_phase/ledger.ts.
+ * A repair may find orphan files that a large transaction has staged. This reads the transaction
+ * status table to learn whether that transaction committed. The table's layout is in
+ * core/two_phase/ledger.ts.
+ *
+ * A file does not name its transaction, so the two are matched by time and cell count. All files of
+ * one transaction have the same creation time, which lies between its begin and its prepare.
+ * Together they have as many cells as the transaction.
  */
 import { ROW_AT, rowLengthAt, u32, u64, valueAtOf } from '../../../base/cell/index.ts';
 

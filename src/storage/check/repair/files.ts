@@ -1,4 +1,7 @@
-/** Replaces a damaged store file by a new one with its whole blocks, or by its misplaced self. */
+/**
+ * Repairs a damaged store file. If an intact copy is found under a wrong name, that copy replaces
+ * it. Otherwise its undamaged blocks are written into a new file.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { rowOfKey } from '../../../base/cell/index.ts';
 import { familyFileOptions, type HFileSummary, writeBlocks } from '../../hfile/index.ts';

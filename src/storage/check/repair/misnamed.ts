@@ -1,4 +1,4 @@
-/** Finds intact log segments that lie under a wrong name, and gives them their own back. */
+/** Finds intact WAL segments under a wrong file name, and renames them as their headers say. */
 import { type FileSystem, overriding } from '../../../io/index.ts';
 import { logBoundsOf, ONLY } from '../../manifest/index.ts';
 import { segmentPath, statedNumbers } from '../../wal/index.ts';

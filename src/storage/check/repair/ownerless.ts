@@ -1,4 +1,7 @@
-/** Handles the manifest records that follow a gap, and belong to a table or family lost in it. */
+/**
+ * When a damaged manifest has lost the record of a table or family, later records may still refer
+ * to it. A repair removes those records here.
+ */
 import { droppedIdKey, flushedKey, isWholeFile, namedFiles } from '../../manifest/index.ts';
 import { remove, tableOfPath } from '../../manifest/index.ts';
 import type { FileRecord, ManifestReader } from '../../manifest/index.ts';

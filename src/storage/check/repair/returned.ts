@@ -1,4 +1,7 @@
-/** Gives store files that have come back to their tables and snapshots. */
+/**
+ * A store file that an earlier repair recorded as lost may reappear at its path. This restores its
+ * records in its tables and snapshots.
+ */
 import { NO_BYTES } from '../../../base/cell/index.ts';
 import { type FileRecord, put, remove, removeLostFile } from '../../manifest/index.ts';
 import { clipToRecord } from '../lost_rows.ts';

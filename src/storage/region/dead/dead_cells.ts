@@ -1,6 +1,10 @@
 /**
- * The dead ranges of one `Store`. A store is immutable but for the commits to its memstore, so a
- * flush, compaction, load, split or schema change begins without ranges.
+ * Lets reads seek past deleted and expired cells, which they would otherwise walk again and again
+ * until a compaction drops them. A *dead range* is a key range in which every column is deleted or
+ * expired.
+ *
+ * This class holds the dead ranges of one `Store`. A store is immutable but for the commits to its
+ * memstore, so a flush, compaction, load, split or schema change begins without ranges.
  *
  * 1. After 16 successive rows with nothing alive, or about 32 dead cells of one row, a read runs a
  *    *survey*. It walks to the next live column with cursors and a matcher of its own, so the

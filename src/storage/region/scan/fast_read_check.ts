@@ -1,6 +1,7 @@
 /**
- * With CHECKED, every row that a fast path copies is also read by `StoreMatcher`, and the two must
- * agree byte for byte. A row is left out if the matcher would have to wait for the disk.
+ * When costly invariants are on (`CHECKED` in io/errors.ts, for tests), every row that a fast path
+ * copies is also read by `StoreMatcher`, and the two must agree byte for byte. A row is left out if
+ * the matcher would have to wait for the disk.
  */
 import { equalBytes } from '../../../base/cell/index.ts';
 import { invariant } from '../../../io/index.ts';

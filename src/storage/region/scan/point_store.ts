@@ -1,7 +1,8 @@
 /**
- * One family of a point reader. A row is looked up by its hash in each source: `takeNewest` copies it
- * if it is plain, and else `find` hands it to the store scanner. Cursors seek only the rows that
- * `RowRuns` gives up, chiefly those that span blocks, and those of readers that are not pooled.
+ * Reads one family for a `PointReader`. The row is looked up by its hash in each memstore and file.
+ * `takeNewest` copies it if a fast path can, and otherwise `find` passes it to the store scanner.
+ * Cursors seek only the rows that `RowRuns` cannot read, chiefly those that span blocks, and the
+ * rows of readers that are not pooled.
  */
 import { END, NEWEST, READY, WAIT } from '../../../base/cell/index.ts';
 import type {

@@ -1,4 +1,4 @@
-/** Which stores a read touches, and what of each. */
+/** Selects the stores that a read touches, and the columns and time range that it reads of each. */
 import type { CellSource } from '../../../base/cell/index.ts';
 import type {
   FamilyReadSpec,
