@@ -36,7 +36,7 @@ export async function open(dir?: string, options: StoreOptions = {}): Promise<St
 /** Starts a store's server for commands when one has left its mark in the folder. */
 class Answerer {
   readonly #store: StoreConnection;
-  readonly #turns = new Mutex();
+  readonly #mutex = new Mutex();
   #server: LocalServer | null = null;
   #isLooking = false;
   #hasWarned = false;
@@ -50,7 +50,7 @@ class Answerer {
     // Any process can knock, so the looks do not queue up.
     if (this.#isClosed || this.#isLooking) return;
     this.#isLooking = true;
-    void this.#turns.run(() => this.#answer()).finally(() => (this.#isLooking = false));
+    void this.#mutex.run(() => this.#answer()).finally(() => (this.#isLooking = false));
   }
 
   /** Never throws, because a command must not end the program. */
@@ -75,6 +75,6 @@ class Answerer {
   /** Ends the commands' work. Their jobs begin again without this program. */
   close(): Promise<void> {
     this.#isClosed = true;
-    return this.#turns.run(() => this.#server?.close());
+    return this.#mutex.run(() => this.#server?.close());
   }
 }

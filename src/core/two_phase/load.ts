@@ -72,7 +72,7 @@ export class LoadBuffers {
 
 /**
  * Encodes a whole request now, so that the caller may reuse its arguments while the request waits
- * for its turn. An error is kept for that turn, where it may abort the transaction.
+ * in the queue. An error is kept until the request runs, when it may abort the transaction.
  */
 export function encodeAtCall(...args: Parameters<typeof encodePiece>): LoadPiece {
   try {

@@ -3,7 +3,7 @@ import type { MigrationHost } from '../../core/engine/index.ts';
 import { MigrationException } from './errors.ts';
 
 /** How long a command waits for an interrupted one to end. */
-const TURN_WAIT_MS = 2_000;
+const END_WAIT_MS = 2_000;
 
 /** Returns what `run` returns. Throws MigrationException if the same command is running. */
 export async function exclusively<T>(
@@ -12,7 +12,7 @@ export async function exclusively<T>(
   run: () => Promise<T>,
 ): Promise<T> {
   const running = `running ${command}`;
-  const deadlineMs = env.clock.monotonicMs() + TURN_WAIT_MS;
+  const deadlineMs = env.clock.monotonicMs() + END_WAIT_MS;
   while (archive.needs().some(({ owner }) => owner === running)) {
     if (env.clock.monotonicMs() > deadlineMs) {
       throw new MigrationException(

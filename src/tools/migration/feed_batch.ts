@@ -15,7 +15,7 @@ export class FeedBatch {
   /** By table: its writes in order, each with its cells by key. */
   readonly #writes = new Map<string, Map<string, ChangeCell>[]>();
   /** By table and row: the write that has the row's last ordered cell, and that cell's commit. */
-  readonly #turns = new Map<string, { index: number; tso: bigint; isPut: boolean }>();
+  readonly #lastWrites = new Map<string, { index: number; tso: bigint; isPut: boolean }>();
   cells = 0;
   bytes = 0;
 
@@ -37,18 +37,18 @@ export class FeedBatch {
     const row = keyText(cell.row);
     const writes = this.#writes.get(table) ?? [];
     this.#writes.set(table, writes);
-    const index = isOrdered ? this.#turnOf(`${table} ${row}`, tso, type === 'Put') : 0;
+    const index = isOrdered ? this.#chooseWrite(`${table} ${row}`, tso, type === 'Put') : 0;
     const key = `${type} ${ts} ${row.length} ${row}${family}:${keyText(cell.qualifier)}`;
     (writes[index] ??= new Map<string, ChangeCell>()).set(key, cell);
     this.cells++;
     this.bytes += sizeOf(cell);
   }
 
-  #turnOf(row: string, tso: bigint, isPut: boolean): number {
-    const last = this.#turns.get(row);
+  #chooseWrite(row: string, tso: bigint, isPut: boolean): number {
+    const last = this.#lastWrites.get(row);
     if (last?.tso === tso && last.isPut === isPut) return last.index;
     const index = (last?.index ?? -1) + 1;
-    this.#turns.set(row, { index, tso, isPut });
+    this.#lastWrites.set(row, { index, tso, isPut });
     return index;
   }
 

@@ -338,9 +338,9 @@ export const OPERATOR_MUTANTS = [
     to: 'continue;',
   },
   {
-    name: 'incremental backups by hand do not take turns',
+    name: 'incremental backups by hand do not queue',
     theme: 'cron',
-    file: 'src/core/engine/admin/backup_turns.ts',
+    file: 'src/core/engine/admin/backup_queue.ts',
     from: 'return released;',
     to: 'return Promise.resolve();',
   },

@@ -1,13 +1,13 @@
 /**
- * Indexes the memstores' backlogs (region/memstore/backlog.ts) between turns of the event loop. It
- * runs after the WAL's turn, in time that the thread would spend waiting for the disk or a client.
- * Writers that never yield do the indexing themselves.
+ * Indexes the memstores' backlogs (storage/region/memstore/backlog.ts), a slice in each iteration
+ * of the event loop. It runs after the WAL's write, in time that the thread would spend waiting for
+ * the disk or a client. Writers that never yield do the indexing themselves.
  */
 import type { Timers } from '../../../io/index.ts';
 import type { Memstore } from '../../../storage/region/index.ts';
 
 /** A smaller backlog is not worth scheduling a callback. */
-const TURN_ROWS_MIN = 32;
+const SCHEDULED_ROWS_MIN = 32;
 /** Rows indexed at once: about a quarter of a millisecond, by which a response may be delayed. */
 const SLICE_ROWS = 256;
 /** The limit of all backlogs together. A read or a flush may have to index them, in about 8 ms. */
@@ -34,7 +34,7 @@ export class BacklogIndexer {
 
   /** Called after each commit, once the WAL has scheduled its write. */
   committed(): void {
-    if (this.#pendingRows >= TURN_ROWS_MIN) this.#schedule();
+    if (this.#pendingRows >= SCHEDULED_ROWS_MIN) this.#schedule();
   }
 
   /** Called when memstores were freed, so that this list soon drops its references to them. */
@@ -45,10 +45,10 @@ export class BacklogIndexer {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#timers.soon(this.#takeTurn);
+    this.#timers.soon(this.#indexScheduled);
   }
 
-  readonly #takeTurn = (): void => {
+  readonly #indexScheduled = (): void => {
     this.#isScheduled = false;
     this.#indexSlice();
     if (this.#pendingRows > 0) this.#schedule();

@@ -30,8 +30,8 @@ import type { TableState } from '../state/table_state.ts';
 import type { Reads } from './reads.ts';
 import { RegionWalk } from './region_walk.ts';
 
-/** Cells that are examined in one turn of the event loop: a few milliseconds. */
-const CELLS_PER_TURN = 20_000;
+/** Cells that are examined in one iteration of the event loop: a few milliseconds. */
+const CELLS_PER_YIELD = 20_000;
 /** Asking whether a row lies in a dead range costs as much as testing several rows. */
 const ROWS_PER_SKIP = 8;
 
@@ -193,7 +193,7 @@ export class ConflictTest {
     while (state === READY && !isBeyond(source.cell, range)) {
       const { cell } = source;
       if (this.#isNewer(cell.writeHigh, cell.writeLow) && isTestedRow(cell, range)) return true;
-      if (++this.#examined % CELLS_PER_TURN === 0) await yieldToLoop(this.#deps.env.timers);
+      if (++this.#examined % CELLS_PER_YIELD === 0) await yieldToLoop(this.#deps.env.timers);
       while ((state = source.next()) === WAIT) await source.load();
     }
     return false;

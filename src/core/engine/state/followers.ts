@@ -18,7 +18,7 @@ export class Followers {
     this.#timers = timers;
   }
 
-  /** Ends all waits in the next turn of the event loop, so that writers are acknowledged first. */
+  /** Ends all waits in the next iteration of the event loop, after writers are acknowledged. */
   readonly wake = (): void => {
     this.version++;
     if (this.#isWaking || this.#waiting.size === 0) return;

@@ -69,8 +69,8 @@ export async function forEachRow(
 
   function* startRow(cell: CellView): Steps<void> {
     yield* endRow(key);
-    const turn = env.timers.overdueYield?.() ?? null;
-    if (turn !== null) yield turn;
+    const pause = env.timers.overdueYield?.() ?? null;
+    if (pause !== null) yield pause;
     key = Buffer.from(cell.block.subarray(cell.rowAt, cell.rowAt + cell.rowLength));
     entries.note(cell, key);
   }

@@ -34,7 +34,7 @@ export async function createBackup(
   options: BackupOptions = {},
 ): Promise<TakenBackup> {
   const { env, logger } = engine;
-  const backup = await namingWriter(env, () => takeInTurn(engine, dest, options));
+  const backup = await namingWriter(env, () => takeQueued(engine, dest, options));
   const warnings: string[] = [];
   const [loss] = await describeLoss(engine, dest, backup).catch((error: unknown) => {
     // The backup is whole, so it must not be reported as failed.
@@ -68,12 +68,12 @@ async function describeLoss(
   return earlier.length === 0 ? [] : describe(ids.filter((id) => !isOwn(id)));
 }
 
-async function takeInTurn(
+async function takeQueued(
   engine: RegionServer,
   dest: string,
   options: BackupOptions,
 ): Promise<TakenBackup> {
-  const { env, backupTurns } = engine;
+  const { env, backupQueue } = engine;
   const { incremental = false, isStopped } = options;
   const known = await findKnownKeys(engine, absoluteDest(env.fs, dest));
   const keys = (): string[] => known;
@@ -81,8 +81,8 @@ async function takeInTurn(
   if (!incremental) return takeBackup(guarded, dest, options, null, () => engine.isClosed);
 
   const target = await resolveDest(env.fs, dest);
-  const isAwaited = (): boolean => engine.isClosed || backupTurns.isUrgent(target);
-  return backupTurns.run({ target, isStopped }, async () => {
+  const isAwaited = (): boolean => engine.isClosed || backupQueue.isUrgent(target);
+  return backupQueue.run({ target, isStopped }, async () => {
     try {
       return await takeBackup(guarded, dest, options, null, isAwaited);
     } catch (error) {

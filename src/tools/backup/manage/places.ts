@@ -16,7 +16,7 @@ type Vacated = ReadonlySet<string>;
 export function placesOf(backups: readonly Backup[]): StorePlace[] {
   const places = new Map<string, StorePlace>();
   for (const { storeDir, storeInode, leased } of backups.flatMap((one) => one.places ?? [one])) {
-    // The holders of a lease take turns, so they count as one folder.
+    // The holders of a lease never overlap, so they count as one folder.
     if (leased) places.set('', { leased });
     if (leased === true || storeDir === undefined) continue;
     places.set(`${storeInode} ${storeDir}`, {

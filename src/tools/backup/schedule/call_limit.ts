@@ -21,7 +21,7 @@ export class CallLimit {
   readonly #waiting = new Map<Start, Call>();
   readonly #running = new Set<Call>();
 
-  /** Starts a call in its turn. */
+  /** Starts a call once the limit allows it. */
   enqueue(start: Start, server: string, isSerial: boolean): void {
     this.#waiting.set(start, { server, isSerial });
     this.#startCalls();

@@ -352,7 +352,7 @@ export class BackupSchedule {
       this.#pruned = new Set(this.#expired);
       const rule = this.#expiry();
       if (rule === null) return;
-      return this.#keeper.merger.turns.run(() => this.#keeper.prune(context, rule));
+      return this.#keeper.merger.mutex.run(() => this.#keeper.prune(context, rule));
     }
     this.#lineage.markSoon();
     await this.#keeper.mark(context);

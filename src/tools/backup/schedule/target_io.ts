@@ -154,7 +154,7 @@ export class TargetIo {
     return `${path}/`.startsWith(`${this.#storeDir}/`);
   }
 
-  /** As `guard`, for a call that frees a resource: if it is abandoned, it still runs in its turn. */
+  /** As `guard`, for a call that frees a resource: if it is abandoned, it stays queued and runs. */
   async #free(guard: Guard, path: string, free: () => Promise<void>): Promise<void> {
     let isStarted = false;
     try {

@@ -54,7 +54,7 @@ async function copyResults(copy: RowCopy, scanner: Scanner, sink: ExportSink): P
   const changes = copy.changes && new ChangedCells(copy.changes);
   for (;;) {
     const results = await scanner.nextBatch(PAGE_ROWS);
-    // The request for the next page leaves, and its response arrives, only between turns.
+    // The next page's request is sent, and its response read, only while the event loop runs.
     if ('kind' in store) await yieldToLoop(work.env.timers);
     for (const result of changes?.select(results) ?? results) {
       const full = sink.add(result);

@@ -1,7 +1,7 @@
 /**
- * Lets a store take one incremental backup at a time for each target. A turn lasts from the choice
- * of the parent until the backup is recorded. Two backups with one parent would fork the chain, and
- * a merge that sees only one of them would orphan the other.
+ * Lets a store take one incremental backup at a time for each target. A backup excludes the others
+ * from the choice of its parent until it is recorded. Two backups with one parent would fork the
+ * chain, and a merge that sees only one of them would orphan the other.
  */
 import { KeyedMutex, within } from '../../../io/index.ts';
 import type { Timers } from '../../../io/index.ts';
@@ -9,10 +9,10 @@ import { InterruptedIOException } from '../../../base/model/index.ts';
 
 const STOP_POLL_MS = 100;
 
-interface TurnRequest {
+interface BackupRequest {
   /** The one name of the target, however its path was spelled. */
   readonly target: string;
-  /** Ends the wait for the turn. */
+  /** Ends the wait in the queue. */
   readonly isStopped?: (() => boolean) | undefined;
   /** Returns whether a caller is blocked until this backup has been taken. */
   readonly isUrgent?: () => boolean;
@@ -20,17 +20,17 @@ interface TurnRequest {
   readonly onWait?: () => void;
 }
 
-export class BackupTurns {
+export class BackupQueue {
   readonly #timers: Timers;
   readonly #mutex = new KeyedMutex();
-  readonly #requests = new Set<TurnRequest>();
+  readonly #requests = new Set<BackupRequest>();
 
   constructor(timers: Timers) {
     this.#timers = timers;
   }
 
   /** Runs `backUp` after the earlier requests. Throws its error, or InterruptedIOException. */
-  async run<T>(request: TurnRequest, backUp: () => Promise<T>): Promise<T> {
+  async run<T>(request: BackupRequest, backUp: () => Promise<T>): Promise<T> {
     let release!: () => void;
     const released = new Promise<void>((resolve) => (release = resolve));
     const granted = new Promise<boolean>((grant) => {
@@ -52,7 +52,7 @@ export class BackupTurns {
     }
   }
 
-  /** Returns whether an urgent backup to the target is under way or waits for its turn. */
+  /** Returns whether an urgent backup to the target is under way or queued. */
   isUrgent(target: string): boolean {
     return [...this.#requests].some((one) => one.target === target && one.isUrgent?.() === true);
   }
