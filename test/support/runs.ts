@@ -19,7 +19,7 @@ export function command<T>(
 }
 
 /** Returns whether table t has files that were written directly. */
-export const hasRunFiles = ({ engine }: StoreConnection) =>
+export const hasLoadFiles = ({ engine }: StoreConnection) =>
   engine.describeFiles('t').some(({ flags }) => flags.includes('bulk'));
 
 const FIELDS = { email: codecs.text, city: codecs.int, note: codecs.text };

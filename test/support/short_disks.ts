@@ -1,4 +1,4 @@
-/** Disks that are too short for the sorted run of a load or an import. */
+/** Disks that are too full to sort a load or an import. */
 import type { SimFs } from '../../src/io/index.ts';
 
 const isSpill = (path: string) => path.includes('tmp/bulk/');

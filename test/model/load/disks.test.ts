@@ -1,4 +1,4 @@
-/** A load on a disk that is too short for its sorted run gives what a load in batches gives. */
+/** A load on a disk that is too full to sort it gives what a load in batches gives. */
 import { expect, test } from 'vitest';
 import { words } from '../../support/cli.ts';
 import { sampled, seeds } from '../../support/rounds.ts';

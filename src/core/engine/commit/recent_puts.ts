@@ -38,8 +38,8 @@ export class RecentPuts {
   /** By timestamp. A collision of hashes costs a wait. */
   readonly #puts = new Map<number, Puts>();
   #latestMs = -1;
-  /** The first commit of this synchronous run: no caller has seen it succeed yet. */
-  #runFrom: Tso | null = null;
+  /** The first commit of this synchronous step: no caller has seen it succeed yet. */
+  #stepFrom: Tso | null = null;
   #waiting: { readonly ms: number; readonly done: Promise<void> } | null = null;
 
   constructor(oracle: Oracle, readPoint: ReadPoint, rowTimes: RowTimes) {
@@ -58,9 +58,9 @@ export class RecentPuts {
       if (ms < oracle.physicalMs || ms > this.#rowTimes.latestMs) continue;
       const puts = this.#putsAt(ms);
       if (puts.size >= ENTRIES_MAX) return;
-      if (this.#runFrom === null) {
-        this.#runFrom = { high: oracle.high, low: oracle.low };
-        inMicrotask(this.#endRun);
+      if (this.#stepFrom === null) {
+        this.#stepFrom = { high: oracle.high, low: oracle.low };
+        inMicrotask(this.#endStep);
       }
       const family = rowHash(mutation, i, store.familyId);
       const type = mutation.typeOf(i);
@@ -92,8 +92,8 @@ export class RecentPuts {
     return puts;
   }
 
-  readonly #endRun = (): void => {
-    this.#runFrom = null;
+  readonly #endStep = (): void => {
+    this.#stepFrom = null;
   };
 
   /**
@@ -112,8 +112,8 @@ export class RecentPuts {
   }
 
   #replacesAcknowledged(parts: readonly TimedCells[], puts: Puts, ms: number): boolean {
-    const beforeRun = this.#runFrom === null ? Infinity : distanceOf(this.#runFrom, ms) - 1;
-    const acknowledged = Math.min(beforeRun, distanceOf(this.#readPoint, ms));
+    const beforeStep = this.#stepFrom === null ? Infinity : distanceOf(this.#stepFrom, ms) - 1;
+    const acknowledged = Math.min(beforeStep, distanceOf(this.#readPoint, ms));
     for (const { region, mutation } of parts) {
       for (let i = 0; mutation.latestPut && i < mutation.count; i++) {
         const store = region.stores[mutation.family[i]!]!;

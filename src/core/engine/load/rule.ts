@@ -3,10 +3,10 @@ import type { RegionServer } from '../region_server.ts';
 import type { TableState } from '../state/table_state.ts';
 
 /** Returns whether a command alone holds the folder, nothing keeps the WAL, and the table is empty. */
-export function allowsRuns(engine: RegionServer, table: TableState): boolean {
+export function allowsStaging(engine: RegionServer, table: TableState): boolean {
   if (!engine.isHeldByWriteCommand || !table.enabled || table.settings.readOnly) return false;
   if (engine.archive.isWanted || engine.pins.list().length > 0) return false;
-  // The cells of a run share one write number, and these families order their cells by it.
+  // The cells of a sorted load share one write number, and these families order cells by it.
   if (table.families.some(({ settings }) => settings.newVersionBehavior)) return false;
   return table.intents === null && isEmpty(table);
 }

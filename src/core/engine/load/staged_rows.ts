@@ -23,8 +23,8 @@ import { LeastSize } from './least_size.ts';
 import { fitsMemstores, logRows } from './logged_rows.ts';
 import { NewEntries } from './new_entries.ts';
 import { RowSorter } from './row_sorter.ts';
-import { allowsRuns, largeBytesOf } from './rule.ts';
-import { SortedRun, WRITE_STEP_BYTES } from './sorted_run.ts';
+import { allowsStaging, largeBytesOf } from './rule.ts';
+import { SortedLoad, WRITE_STEP_BYTES } from './sorted_load.ts';
 
 /** The memory for sorting, unless the store's memstores, whose place it takes, may have less. */
 const PIECE_BYTES: number = 48 * 1024 * 1024;
@@ -33,7 +33,7 @@ const ROW_BYTES_MAX: number = 4 * 1024 * 1024;
 
 /**
  * `repeated`: a row key or a unique value came twice. `no space`: the disk is too short for a sorted
- * run. `no memory`: the settings of memory do not let a small load go through the WAL as it is.
+ * load. `no memory`: the settings of memory do not let a small load go through the WAL as it is.
  */
 type CommitOutcome = 'committed' | 'repeated' | 'no space' | 'no memory';
 
@@ -72,7 +72,7 @@ export class StagedRows {
     if (!(store instanceof EmbeddedConnection)) return null;
     const { engine } = store;
     const table = engine.catalog.get(tableName);
-    if (!allowsRuns(engine, table) || engine.oracle.isClockBehind) return null;
+    if (!allowsStaging(engine, table) || engine.oracle.isClockBehind) return null;
     await engine.queue.rowTimes.pass();
     return new StagedRows(engine, table, physicalMsOf(await engine.tso()));
   }
@@ -193,7 +193,7 @@ export class StagedRows {
     try {
       if (this.#leastSize === null) {
         const outcome = await (this.isLarge
-          ? this.#commitRun(onStep)
+          ? this.#commitSorted(onStep)
           : this.#commitLogged(durability));
         if (outcome !== 'no space') return outcome;
       }
@@ -216,21 +216,26 @@ export class StagedRows {
     return 'committed';
   }
 
-  async #commitRun(onStep: CommitOptions['onStep']): Promise<CommitOutcome> {
+  async #commitSorted(onStep: CommitOptions['onStep']): Promise<CommitOutcome> {
     const sorter = this.#sorter;
-    const run = new SortedRun(this.#engine, this.table, this.#taggedFamilies);
+    const load = new SortedLoad(this.#engine, this.table, this.#taggedFamilies);
     const step = async (): Promise<void> => {
       onStep?.();
-      // Without a spill file, batches would need more space than the run does.
+      // Without a spill file, batches would need more space than the load does.
       if (sorter.hasSpilled) await this.#margin.require(WRITE_STEP_BYTES, sorter.spilledBytes);
     };
     try {
-      if (!(await run.write(sorter.merge(), step))) return 'repeated';
+      if (!(await load.write(sorter.merge(), step))) return 'repeated';
       const { rowCount, sizeBytes } = sorter;
-      invariant(run.rowCount === rowCount, 'all staged rows are merged', run.rowCount, rowCount);
-      invariant(run.packedBytes === sizeBytes, 'rows are merged whole', run.packedBytes, sizeBytes);
+      invariant(load.rowCount === rowCount, 'all staged rows are merged', load.rowCount, rowCount);
+      invariant(
+        load.packedBytes === sizeBytes,
+        'rows are merged whole',
+        load.packedBytes,
+        sizeBytes,
+      );
       await sorter.clear();
-      await run.commit();
+      await load.commit();
       return 'committed';
     } catch (error) {
       // A commit that may have reached the disk fails with another error.
@@ -238,9 +243,9 @@ export class StagedRows {
       await this.#measure();
       return 'no space';
     } finally {
-      // The spill file goes first, because closing the run writes to the manifest.
+      // The spill file goes first, because closing the load writes to the manifest.
       await this.discard();
-      await run.close().catch((error: unknown) => this.#warnOfLeftovers(error));
+      await load.close().catch((error: unknown) => this.#warnOfLeftovers(error));
     }
   }
 

@@ -50,19 +50,19 @@ export function foldBatches(
   let isFresh = false;
   for (const { tableId, familyId, batches: ordered, batch, index, at, order } of stores) {
     output.enter(tableId, familyId);
-    const folder = new Folder(timestamps);
+    const fold = new CellFold(timestamps);
     for (const i of order) {
       const { buf, length, seq, firstIndex, loadedMs } = ordered[batch[i]!]!;
-      if (folder.startsRow(buf, at[i]!)) {
-        for (const held of folder.release()) output.add(held, 0, held.length);
+      if (fold.startsRow(buf, at[i]!)) {
+        for (const held of fold.release()) output.add(held, 0, held.length);
       }
       const size = length[index[i]!]!;
-      if (folder.passes(buf, at[i]!, size)) output.add(buf, at[i]!, size);
-      else if (folder.isHolding)
-        folder.hold(buf, at[i]!, size, { seq, index: firstIndex + index[i]!, loadedMs });
+      if (fold.passes(buf, at[i]!, size)) output.add(buf, at[i]!, size);
+      else if (fold.isHolding)
+        fold.hold(buf, at[i]!, size, { seq, index: firstIndex + index[i]!, loadedMs });
     }
-    for (const held of folder.release()) output.add(held, 0, held.length);
-    isFresh ||= folder.isFresh;
+    for (const held of fold.release()) output.add(held, 0, held.length);
+    isFresh ||= fold.isFresh;
   }
   const groups = output.finish();
   return { block: output.block, groups, cells: output.cells, isFresh };
@@ -82,7 +82,7 @@ export interface LoadPlace {
  * first marker without a timestamp on, its cells are held until the row is complete. With
  * `timestamps: "load"` all cells are held.
  */
-export class Folder {
+export class CellFold {
   readonly #timestamps: TransactionTimestamps;
   /** The previous cell's key, as in its KeyValue. */
   #last: Uint8Array = new Uint8Array(256);

@@ -1,6 +1,6 @@
 /**
  * Sorts loaded cells by family and key; among equal keys the last loaded comes first. Cells that
- * were loaded in order cost one comparison each, because the sort detects ascending runs.
+ * were loaded in order cost one comparison each, because the sort detects ascending sequences.
  */
 import { ROW_AT, compareKeyValues, rowLengthAt } from '../../../base/cell/index.ts';
 import { prefixNumber, sharedLength } from '../../../storage/hfile/index.ts';

@@ -31,7 +31,7 @@ import type { HFileSummary } from '../../../storage/hfile/index.ts';
 import type { Env, Job } from '../../../io/index.ts';
 import type { FamilySettings, TransactionTimestamps } from '../../../base/model/index.ts';
 import { PackedCell } from '../../../storage/region/index.ts';
-import { Folder } from './fold.ts';
+import { CellFold } from './fold.ts';
 import type { LoadPlace } from './fold.ts';
 import { sortLoaded } from './load_order.ts';
 import type { StoreCells } from './load_order.ts';
@@ -146,7 +146,7 @@ class Seal {
   /** The current region's files: for cells with their own timestamps, and with the commit's. */
   #open: [OpenFile | null, OpenFile | null] = [null, null];
   #family: SealFamily | null = null;
-  #folder: Folder;
+  #fold: CellFold;
   #regionIndex = 0;
   /** Where the next region begins; null: this is the last. */
   #border: Uint8Array | null = null;
@@ -160,13 +160,13 @@ class Seal {
   constructor(input: SealInput, env: Env) {
     this.#input = input;
     this.#env = env;
-    this.#folder = new Folder(input.timestamps);
+    this.#fold = new CellFold(input.timestamps);
   }
 
   /** The cells that follow are of this family. */
   enter(family: SealFamily): void {
     this.#family = family;
-    this.#folder = new Folder(this.#input.timestamps);
+    this.#fold = new CellFold(this.#input.timestamps);
     this.#enterRegion(0);
   }
 
@@ -177,14 +177,14 @@ class Seal {
 
   /** Takes the next cell in key order. If it returns true, await `settle` before the next. */
   take(buf: Uint8Array, at: number, length: number, seq: number, index: number): boolean {
-    const folder = this.#folder;
-    if (folder.startsRow(buf, at)) this.#waiting.push(...folder.release());
-    if (folder.passes(buf, at, length)) {
+    const fold = this.#fold;
+    if (fold.startsRow(buf, at)) this.#waiting.push(...fold.release());
+    if (fold.passes(buf, at, length)) {
       // Keep the order: a cell must not pass those that wait.
       if (this.#waiting.length > 0 || !this.#append(buf, at, length)) {
         this.#waiting.push(Uint8Array.prototype.slice.call(buf, at, at + length));
       }
-    } else if (folder.isHolding) folder.hold(buf, at, length, this.#placeOf(seq, index));
+    } else if (fold.isHolding) fold.hold(buf, at, length, this.#placeOf(seq, index));
     return this.#waiting.length > 0 || this.#full !== null;
   }
 
@@ -194,8 +194,8 @@ class Seal {
 
   /** Writes the rest of the family's last row. */
   async endRow(): Promise<void> {
-    this.#waiting.push(...this.#folder.release());
-    this.#isFresh ||= this.#folder.isFresh;
+    this.#waiting.push(...this.#fold.release());
+    this.#isFresh ||= this.#fold.isFresh;
     await this.settle();
   }
 

@@ -216,7 +216,18 @@ async function withPlan<T>(
       );
     const warnings = [...disabled.map(disabledWarning), ...dropped, ...narrowed];
     const storeId = source?.storeId ?? scans.find((scan) => scan.storeId !== undefined)?.storeId;
-    const run = { store, work, plan, moment, skipped, scans, warnings, storeId, source, disabled };
+    const context = {
+      store,
+      work,
+      plan,
+      moment,
+      skipped,
+      scans,
+      warnings,
+      storeId,
+      source,
+      disabled,
+    };
     return await use({
       storeId,
       source,
@@ -227,7 +238,7 @@ async function withPlan<T>(
       lost: scans.find(({ lost }) => lost !== null)?.lost ?? null,
       write: (out, lostStoreId) =>
         writeOut(work, out, () =>
-          exportAll({ ...run, out, lostStoreId }, described, options.parallel ?? 2),
+          exportAll({ ...context, out, lostStoreId }, described, options.parallel ?? 2),
         ),
     });
   } finally {
@@ -415,30 +426,30 @@ interface ExportContext {
 }
 
 async function exportAll(
-  run: ExportContext,
+  context: ExportContext,
   tables: readonly TableDescription[],
   parallel: number,
 ): Promise<ExportManifest> {
-  const { work, out, plan, moment, storeId, source, lostStoreId, disabled } = run;
+  const { work, out, plan, moment, storeId, source, lostStoreId, disabled } = context;
   const { env } = work;
   const id = Buffer.from(env.random.bytes(8)).toString('hex');
   const names = tables.map(({ name }) => name);
 
   const parts = tables.flatMap((table, i) =>
-    partsOf(table, run.scans[i]!, id, tableDir(table.name, names)),
+    partsOf(table, context.scans[i]!, id, tableDir(table.name, names)),
   );
-  await sideBySide(parts, parallel, (part) => exportPart(run, part));
+  await sideBySide(parts, parallel, (part) => exportPart(context, part));
   const exported = tables.map((table) => ({
     ...tableOf(table, parts),
-    ...listOrigins(run, table.name),
+    ...listOrigins(context, table.name),
   }));
   const paths = exported.flatMap(({ files }) => files.map(({ path }) => `${out}/${path}`));
   await syncFolders(env, paths.map(parentOf), out);
-  const receipt = run.scans.find((scan) => scan.receipt !== undefined)?.receipt;
+  const receipt = context.scans.find((scan) => scan.receipt !== undefined)?.receipt;
   const deletes = exported.reduce((sum, table) => sum + table.deletes, 0);
-  const warnings = run.scans
+  const warnings = context.scans
     .flatMap(({ lost }) => (lost === null ? [] : `the export of ${lost.text}: ${lost.remedy}`))
-    .concat(run.warnings);
+    .concat(context.warnings);
   return writeExportManifest(env, out, {
     id,
     ...(storeId !== undefined && { storeId }),
@@ -456,7 +467,7 @@ async function exportAll(
     notes: [
       ...plan.notes,
       ...(plan.raw ? [`${deletes} delete markers are included`] : []),
-      ...run.skipped.map(skipNote),
+      ...context.skipped.map(skipNote),
       ...(await moment.leftOut(names)),
     ],
     ...(warnings.length > 0 && { warnings }),
@@ -514,9 +525,9 @@ function partsOf(table: TableDescription, source: TableScan, id: string, dir: st
   }));
 }
 
-async function exportPart(run: ExportContext, part: Part): Promise<void> {
-  const { store, work, out, plan, moment } = run;
-  const holes = run.skipped.filter(({ table }) => table === part.table.name);
+async function exportPart(context: ExportContext, part: Part): Promise<void> {
+  const { store, work, out, plan, moment } = context;
+  const holes = context.skipped.filter(({ table }) => table === part.table.name);
   const scans = without(part, holes).flatMap(
     (range) => cutScan(part.source.scan, plan.keys, range) ?? [],
   );

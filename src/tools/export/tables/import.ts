@@ -82,10 +82,10 @@ export async function importTables(
   };
   await prepareTargets(context, chosen, missing).catch(refuse);
   for (const target of replaced) await store.admin.truncateTable(target);
-  const runs = await writeTables(context, plan).catch(async (error: unknown) => {
+  const chains = await writeTables(context, plan).catch(async (error: unknown) => {
     throw await addKept(context, plan, await explain(error));
   });
-  const results = await finishTables(context, plan, runs).catch(refuse);
+  const results = await finishTables(context, plan, chains).catch(refuse);
   if (!(store instanceof EmbeddedConnection) || options.tables !== undefined) return results;
   for (const [table, warning] of describeDropped(store.engine, sources)) {
     if (results.some((one) => one.table === table)) continue;
@@ -224,14 +224,17 @@ async function explainRefusal(
 }
 
 /** The import of one table's exports, which is reported once, with the sums of their counts. */
-interface ChainRun {
+interface ChainProgress {
   readonly chain: readonly Chosen[];
   readonly target: string;
   readonly remembered: ChainImport | null;
   counts: Counts;
 }
 
-async function beginChain(context: ImportContext, chain: readonly Chosen[]): Promise<ChainRun> {
+async function beginChain(
+  context: ImportContext,
+  chain: readonly Chosen[],
+): Promise<ChainProgress> {
   const remembered = chainImportOf(context, chain);
   await remembered?.begin();
   const resumed = (remembered?.imported ?? []).reduce(
@@ -241,44 +244,46 @@ async function beginChain(context: ImportContext, chain: readonly Chosen[]): Pro
   return { chain, target: chain[0]!.target, remembered, counts: { ...NOTHING, resumed } };
 }
 
-/** Writes the chosen tables, and returns the run of each. */
+/** Writes the chosen tables, and returns the progress of each chain. */
 async function writeTables(
   context: ImportContext,
   { chosen, warnings }: ImportPlan,
-): Promise<ChainRun[]> {
+): Promise<ChainProgress[]> {
   const { store, options } = context;
-  const runs: ChainRun[] = [];
-  for (const chain of chainsOf(chosen)) runs.push(await beginChain(context, chain));
-  const runOf = new Map(runs.flatMap((run) => run.chain.map((one) => [one, run] as const)));
-  const imported = new Set(runs.flatMap(({ remembered }) => remembered?.imported ?? []));
+  const chains: ChainProgress[] = [];
+  for (const chain of chainsOf(chosen)) chains.push(await beginChain(context, chain));
+  const progressOf = new Map(
+    chains.flatMap((progress) => progress.chain.map((one) => [one, progress] as const)),
+  );
+  const imported = new Set(chains.flatMap(({ remembered }) => remembered?.imported ?? []));
   for (const source of warnings.keys()) {
     const own = chosen.filter((one) => one.source === source && !imported.has(one));
     await writeSource(context, own, (one, counts) => {
-      const run = runOf.get(one)!;
-      run.counts = sumOf(run.counts, counts);
+      const progress = progressOf.get(one)!;
+      progress.counts = sumOf(progress.counts, counts);
     });
   }
   if (store instanceof EmbeddedConnection) {
     await endImport(store, chosen, options);
-    for (const { remembered } of runs) await remembered?.finish();
+    for (const { remembered } of chains) await remembered?.finish();
     for (const one of chosen) await advancePosition(store.engine, one);
   }
-  return runs;
+  return chains;
 }
 
 /** Builds the indexes of the written tables, and returns the result of each. */
 async function finishTables(
   context: ImportContext,
   { missing, replaced, warnings, gaps }: ImportPlan,
-  runs: readonly ChainRun[],
+  chains: readonly ChainProgress[],
 ): Promise<ImportedTable[]> {
   const { store, work } = context;
-  const targets = runs.map(({ target }) => target);
+  const targets = chains.map(({ target }) => target);
   const indexes = await buildUnready(store, targets, work, 'All records are imported', {
     isStrict: true,
   });
   const results: ImportedTable[] = [];
-  for (const { chain, target, counts } of runs) {
+  for (const { chain, target, counts } of chains) {
     const all = [
       ...chain.flatMap((one) => gaps.get(one) ?? []),
       ...(await describeChain(context, chain, warnings, missing.has(target))),

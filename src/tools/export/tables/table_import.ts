@@ -14,7 +14,7 @@ import { inspect } from 'node:util';
 import { NO_BYTES, TIMESTAMP_SIZE, TYPE_PUT, u32 } from '../../../base/cell/index.ts';
 import { KnownIndexes } from '../../../records/index.ts';
 import type { RemoteConnection } from '../../../client/index.ts';
-import { EmbeddedConnection, StagedRows, allowsRuns } from '../../../core/engine/index.ts';
+import { EmbeddedConnection, StagedRows, allowsStaging } from '../../../core/engine/index.ts';
 import { filterMaker, isIncluded } from '../../../base/filter/index.ts';
 import type { CellFilter } from '../../../base/filter/index.ts';
 import {
@@ -298,7 +298,7 @@ export class TableImport {
     const isSteered = this.#options.batch !== undefined || this.#work.isPaced;
     if (isSteered || !this.#takesCellsAsTheyAre() || !(store instanceof EmbeddedConnection))
       return START;
-    if (!allowsRuns(store.engine, store.engine.catalog.get(target))) return START;
+    if (!allowsStaging(store.engine, store.engine.catalog.get(target))) return START;
     const sources = this.#allChosen.flatMap((one) => (one.target === target ? one.source : []));
     // Tables of one export that are renamed to the same target write it side by side.
     if (sources.filter((source) => source === this.#source).length > 1) return START;

@@ -1,4 +1,4 @@
-/** The power fails, the process is killed or the disk fills up at each step of a sorted run. */
+/** The power fails, the process is killed or the disk fills up at each step of a sorted load. */
 import { describe, expect, test } from 'vitest';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { type FsOp, type SimEnv, simEnv } from '../../../../src/io/index.ts';
@@ -8,7 +8,7 @@ import {
   declarePeople,
   exportPeople,
   feedKinds,
-  hasRunFiles,
+  hasLoadFiles,
 } from '../../../support/runs.ts';
 import { fillAtStep } from '../../../support/short_disks.ts';
 import { repair } from '../../../support/sim_check.ts';
@@ -124,7 +124,7 @@ describe.each([true, false])('indexed: %s', { timeout: 120_000 }, (isIndexed) =>
         const reports = await db.backups.import('/export');
         expect(env.fs.paths().filter((path) => path.includes('tmp/bulk/'))).toEqual([]);
         expect(await countWhole(db)).toBe(RECORDS);
-        return { steps, reports, isDirect: hasRunFiles(db) };
+        return { steps, reports, isDirect: hasLoadFiles(db) };
       };
       return command(env, work, options);
     };

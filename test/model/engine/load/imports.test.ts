@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { SeededRandom, type SimEnv, simEnv } from '../../../../src/io/index.ts';
 import { seeds } from '../../../support/rounds.ts';
-import { command, declarePeople, feedKinds, hasRunFiles } from '../../../support/runs.ts';
+import { command, declarePeople, feedKinds, hasLoadFiles } from '../../../support/runs.ts';
 import { findings } from '../../../support/sim_check.ts';
 
 const HOUR = 3_600_000;
@@ -125,7 +125,7 @@ async function importAndObserve(
       const asOf = await db.tso();
       const report = await db.backups.import('/export', { create: true, ...options }).catch(String);
       const isStaged = options.batch === undefined && scenario.hasDuplicate !== true;
-      expect(hasRunFiles(db)).toBe(isStaged && !isSmall);
+      expect(hasLoadFiles(db)).toBe(isStaged && !isSmall);
       if (isSmall) expect(await feedKinds(db, asOf)).toContain('commit');
       if (exists) expect(await db.table('t').scan({ asOf }).toArray()).toEqual([]);
       return { report, seen: await look(db) };

@@ -4,7 +4,7 @@ import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { SeededRandom, simEnv } from '../../../../src/io/index.ts';
 import { session } from '../../../support/machine.ts';
 import { command, declarePeople, exportPeople } from '../../../support/runs.ts';
-import { feedKinds, hasRunFiles } from '../../../support/runs.ts';
+import { feedKinds, hasLoadFiles } from '../../../support/runs.ts';
 
 const VALUE = 'v'.repeat(1000);
 const TABLE = { name: 't', families: ['f', 'g'] };
@@ -105,7 +105,7 @@ describe('the rows of a small load', () => {
         await db.admin.createTable({ ...TABLE, splits: ['1', '2'] });
         const [from, keys] = [await db.tso(), keysOf(3000)];
         expect(await load(db, keys)).toBe('committed');
-        expect([hasRunFiles(db), await db.table('t').count()]).toEqual([false, 3000]);
+        expect([hasLoadFiles(db), await db.table('t').count()]).toEqual([false, 3000]);
         let done = 0;
         for await (const change of db.changes({ from, table: 't', follow: false })) {
           if (change.kind === 'watermark') continue;
@@ -186,7 +186,7 @@ describe('an import', () => {
       const onProgress = ({ cells }: { cells: number }) => void (shown = cells);
       const stopped = db.backups.import('/export', { onProgress, isStopped: () => shown > 600 });
       await expect(stopped).rejects.toThrow('interrupted');
-      expect([hasRunFiles(db), 3 * (await db.table('t').count())]).toEqual([true, shown]);
+      expect([hasLoadFiles(db), 3 * (await db.table('t').count())]).toEqual([true, shown]);
     });
     await command(env, async (db) => {
       const reports = await db.backups.import('/export');
@@ -207,7 +207,7 @@ describe('an import', () => {
     await command(env, async (db) => {
       const people = await declarePeople(db, true);
       expect(await db.backups.import('/wide')).toMatchObject([{ puts: 900, resumed: 0 }]);
-      expect([hasRunFiles(db), await people.index('byEmail').count()]).toEqual([true, 300]);
+      expect([hasLoadFiles(db), await people.index('byEmail').count()]).toEqual([true, 300]);
     });
   });
 

@@ -1,5 +1,5 @@
 /**
- * Remembers the store files of a sorted run from before their creation until its commit, so that the
+ * Remembers the store files of a sorted load from before their creation until its commit, so that the
  * next open can delete them after a crash. It would otherwise keep a complete one in lost+found.
  *
  *     setting         value
@@ -12,16 +12,16 @@ import type { DataLayout, Edit, Manifest } from '../../../storage/manifest/index
 
 const PREFIX = 'run.file/';
 
-export const noteRunFile = (layout: DataLayout, path: string): Edit =>
+export const noteLoadFile = (layout: DataLayout, path: string): Edit =>
   put('setting', { name: PREFIX + baseName(path), value: layout.relative(path) });
 
-export const forgetRunFile = (path: string): Edit => remove('setting', PREFIX + baseName(path));
+export const forgetLoadFile = (path: string): Edit => remove('setting', PREFIX + baseName(path));
 
 /**
  * Deletes the files that were never committed, or only those among `paths`, and then their settings.
  * Throws IoException, and as `Manifest#commit` does.
  */
-export async function removeRunFiles(
+export async function removeLoadFiles(
   { fs, layout, manifest }: { fs: FileSystem; layout: DataLayout; manifest: Manifest },
   paths?: readonly string[],
 ): Promise<void> {
@@ -37,5 +37,5 @@ export async function removeRunFiles(
     await fs.remove(path);
     await fs.syncFolder(parentOf(path));
   }
-  await manifest.commit(noted.map(forgetRunFile));
+  await manifest.commit(noted.map(forgetLoadFile));
 }

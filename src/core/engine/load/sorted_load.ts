@@ -8,7 +8,7 @@ import { invariant } from '../../../io/index.ts';
 import { HFileWriter, familyFileOptions } from '../../../storage/hfile/index.ts';
 import type { WrittenFile } from '../admin/bulk_load.ts';
 import type { RegionServer } from '../region_server.ts';
-import { noteRunFile, removeRunFiles } from '../state/run_files.ts';
+import { noteLoadFile, removeLoadFiles } from '../state/load_files.ts';
 import type { TableState } from '../state/table_state.ts';
 import { EditAppender } from './edit_appender.ts';
 import { PACKED_KEY_AT, ROW_HEADER_SIZE, editEnd, editFamily, keyLengthAt } from './packed_row.ts';
@@ -18,7 +18,7 @@ import type { RowMerge } from './row_merge.ts';
 /** The size of a write and its sync. No WAL sync waits behind it, so it may exceed a flush's. */
 export const WRITE_STEP_BYTES: number = 2 * 1024 * 1024;
 
-export class SortedRun {
+export class SortedLoad {
   /** The number of rows that were written, and their size as packed rows. */
   rowCount = 0;
   packedBytes = 0;
@@ -69,12 +69,12 @@ export class SortedRun {
     if (this.#finished.length > 0) await this.#engine.bulkLoad.adopt(this.#table, this.#finished);
   }
 
-  /** Deletes the files, unless they are committed. Throws as `removeRunFiles` does. */
+  /** Deletes the files, unless they are committed. Throws as `removeLoadFiles` does. */
   async close(): Promise<void> {
     const { env, layout, manifest } = this.#engine;
-    // `removeRunFiles` also deletes a file whose close fails, as it may on a full network disk.
+    // `removeLoadFiles` also deletes a file whose close fails, as it may on a full network disk.
     for (const writer of this.#writers) await writer?.abort().catch(() => undefined);
-    await removeRunFiles({ fs: env.fs, layout, manifest }, this.#paths);
+    await removeLoadFiles({ fs: env.fs, layout, manifest }, this.#paths);
   }
 
   /** Appends the current row, and further ones until one needs I/O. */
@@ -163,7 +163,7 @@ export class SortedRun {
     const family = table.families[familyIndex]!;
     const { path } = await files.place({ table, region: table.regionOf(firstRow), family });
     this.#paths.push(path);
-    await manifest.commit([noteRunFile(layout, path)]);
+    await manifest.commit([noteLoadFile(layout, path)]);
     this.#writers[familyIndex] = await HFileWriter.create(env.fs, path, {
       createdMs: oracle.nowMs(),
       ...familyFileOptions(family.settings),
