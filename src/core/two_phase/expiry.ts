@@ -9,7 +9,7 @@ import type { Timer } from '../../io/index.ts';
 import type { AbortReason } from '../../base/model/index.ts';
 import type { Decider } from './decider.ts';
 import { findLastCommits } from './jobs/last_commits.ts';
-import type { Runs } from './jobs/runs.ts';
+import type { JobSinks } from './jobs/job_sinks.ts';
 import type { TransactionKnobs } from './knobs.ts';
 import type { Ledger, LedgerRecord } from './ledger.ts';
 import type { TransactionMetrics } from './metrics.ts';
@@ -28,7 +28,7 @@ export interface ExpiryDependencies {
   readonly metrics: TransactionMetrics;
   readonly decider: Decider;
   readonly stager: Stager;
-  readonly runs: Runs;
+  readonly jobSinks: JobSinks;
   readonly knobs: () => TransactionKnobs;
   /** Runs `work` after the earlier operations on the transaction. */
   readonly exclusively: <T>(txn: Txn, work: () => Promise<T>) => Promise<T>;
@@ -138,11 +138,11 @@ export class Expiry {
     return isAhead;
   }
 
-  /** Forgets unused runs, and terminal records that are too old, or too many; the oldest first. */
+  /** Forgets unused job sinks, and terminal records that are too old or too many, oldest first. */
   async sweep(nowMs: number = this.#deps.engine.oracle.nowMs()): Promise<void> {
-    const { ledger, registry, metrics, stager, runs } = this.#deps;
+    const { ledger, registry, metrics, stager, jobSinks } = this.#deps;
     await stager.sweep();
-    await runs.expire(nowMs);
+    await jobSinks.expire(nowMs);
     let kept = new Set<LedgerRecord>();
     for (let after = 0n; ;) {
       const { due, expired } = await this.#dueRecords(after, nowMs);

@@ -17,8 +17,8 @@
  * decides whether a job may start (`jobs/`). Each subtask first calls `join`, which may be refused
  * and changes nothing for other jobs. At the first checkpoint, when all have joined, the subtasks
  * call `takeover`, which fences the earlier job and rolls back its transactions.
- * `jobs/run_table.ts` lists the states of this protocol. Only `VersionedSink` differs between Flink
- * 1.20 and 2.x.
+ * `jobs/job_sink_table.ts` lists the states of this protocol. Only `VersionedSink` differs between
+ * Flink 1.20 and 2.x.
  *
  * `staging/` sorts large transactions into hidden store files ahead of the decision. A decision is
  * acknowledged when it is on the disk and visible. The manifest names the files afterwards, and
@@ -38,8 +38,8 @@ export { requireWholeLedger } from './ledger_damage.ts';
 export { originOf, placeOf } from './origins.ts';
 export type { FamilyOrigin } from './origins.ts';
 export { decodeGroups, digestOf, digestText } from './cells.ts';
-export { RUN_NAMES } from './jobs/run.ts';
-export type { Origin } from './jobs/run.ts';
+export { JOB_SINK_NAMES } from './jobs/job_sink.ts';
+export type { Origin } from './jobs/job_sink.ts';
 export type { StartRequest, Subtask } from './jobs/admission.ts';
 export { archivedFor, stagedFlags } from './staging/staged_files.ts';
 export { digestFiles } from './staging/stage_job.ts';

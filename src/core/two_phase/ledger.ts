@@ -9,7 +9,7 @@
  *     l · namespace · 0 · label    r:i      id of the label's newest transaction (8)
  *     h · txn id (8)               r:h      empty; index of the heuristically completed XA branches
  *     f · producer                 r:e      its epoch (8)
- *     r · run                      r:s      a run of a stream job, JSON (jobs/run.ts)
+ *     r · job sink                 r:s      its record, JSON (jobs/job_sink.ts)
  *     o · table · 0 · name         r:j      the job that owns a label prefix or a stream
  *     s                            r:f      greatest id whose record was forgotten (8)
  *     p · slot (4)                 p:h      of a prepared transaction its record, JSON; empty when it is decided
@@ -197,19 +197,19 @@ export class Ledger {
     return value === null ? 0 : Number(u64(value, 0));
   }
 
-  /** Returns the record that `runPut` stored, or null. */
-  async run<T>(id: string): Promise<T | null> {
+  /** Returns the record that `jobSinkPut` stored, or null. */
+  async jobSink<T>(id: string): Promise<T | null> {
     const json = await this.#text(`r${id}`, 'r:s');
     return json === null ? null : (JSON.parse(json) as T);
   }
 
-  /** Returns all records that `runPut` stored. */
-  async runs<T>(): Promise<T[]> {
-    const runs: T[] = [];
-    if (this.state === null) return runs;
+  /** Returns all records that `jobSinkPut` stored. */
+  async jobSinks<T>(): Promise<T[]> {
+    const jobSinks: T[] = [];
+    if (this.state === null) return jobSinks;
     for await (const result of this.#scan({ prefix: 'r', columns: ['r:s'] }))
-      runs.push(result.json('r:s') as T);
-    return runs;
+      jobSinks.push(result.json('r:s') as T);
+    return jobSinks;
   }
 
   /** Returns the producers with this prefix that have an epoch. */
@@ -220,8 +220,8 @@ export class Ledger {
     return names;
   }
 
-  /** Deletes owners and epochs, and then the run, so that an interrupted call is made again. */
-  async forgetRun(
+  /** Deletes owners and epochs, and then the job sink, so that an interrupted call is repeated. */
+  async forgetJobSink(
     id: string,
     names: readonly string[],
     producers: readonly string[],
@@ -427,7 +427,7 @@ export function recordPuts(record: LedgerRecord): LedgerPut[] {
   ];
 }
 
-export function runPut(id: string, record: object): LedgerPut {
+export function jobSinkPut(id: string, record: object): LedgerPut {
   return { row: toBytes(`r${id}`), columns: { 'r:s': toBytes(JSON.stringify(record)) } };
 }
 

@@ -52,8 +52,8 @@ import { TransactionMetrics } from './metrics.ts';
 import { Registry, keyOf } from './registry.ts';
 import { badRequest, checkBegin, checkLabel, checkSeq, toPreparedTimeout } from './requests.ts';
 import type { CheckedBegin } from './requests.ts';
-import { runOf } from './jobs/run.ts';
-import { Runs } from './jobs/runs.ts';
+import { jobSinkOf } from './jobs/job_sink.ts';
+import { JobSinks } from './jobs/job_sinks.ts';
 import { readSnapshot } from './snapshot_reads.ts';
 import type { SnapshotRead } from './snapshot_reads.ts';
 import { IndexesChanged, LoadedIndexes } from './staging/loaded_indexes.ts';
@@ -78,7 +78,7 @@ export class TransactionManager implements Transactions {
   readonly #damage: LedgerDamage;
   readonly #adopter: Adopter;
   readonly #fences: Fences;
-  readonly #runs: Runs;
+  readonly #jobSinks: JobSinks;
   readonly #stager: Stager;
   readonly #queue: KeyedMutex = new KeyedMutex();
   readonly #memory: SharedMemory = new SharedMemory();
@@ -109,7 +109,7 @@ export class TransactionManager implements Transactions {
     this.#fences = new Fences(engine, this.ledger);
     const deciding = { ...deps, decider: this.decider, queue: this.#queue };
     this.#adopter = new Adopter(deciding);
-    this.#runs = new Runs({
+    this.#jobSinks = new JobSinks({
       ...deciding,
       fences: this.#fences,
       fence: (producer, epochMin) =>
@@ -118,7 +118,7 @@ export class TransactionManager implements Transactions {
     this.expiry = new Expiry({
       ...deps,
       decider: this.decider,
-      runs: this.#runs,
+      jobSinks: this.#jobSinks,
       exclusively: this.#exclusively,
     });
   }
@@ -232,8 +232,8 @@ export class TransactionManager implements Transactions {
   begin(options: TransactionOptions): Promise<TransactionAnswer> {
     return this.#counted(async () => {
       const asked = checkBegin(options, this.#knobs);
-      if (runOf(asked.producer) === null) return this.#begin(asked);
-      return this.#tracked(() => this.#runs.guardBegin(asked, () => this.#begin(asked)));
+      if (jobSinkOf(asked.producer) === null) return this.#begin(asked);
+      return this.#tracked(() => this.#jobSinks.guardBegin(asked, () => this.#begin(asked)));
     });
   }
 
@@ -594,9 +594,9 @@ export class TransactionManager implements Transactions {
     return this.#counted(async () => this.#verb(`@${producer}`, () => this.#fence(producer)));
   }
 
-  /** Runs an operation of jobs/runs.ts, which decides the starts of stream jobs. */
-  withRuns<T>(work: (runs: Runs) => Promise<T>): Promise<T> {
-    return this.#counted(async () => this.#tracked(() => work(this.#runs)));
+  /** Runs an operation of jobs/job_sinks.ts, which decides the starts of stream jobs. */
+  withJobSinks<T>(work: (jobSinks: JobSinks) => Promise<T>): Promise<T> {
+    return this.#counted(async () => this.#tracked(() => work(this.#jobSinks)));
   }
 
   async #fence(producer: string, epochMin?: number): Promise<FenceAnswer> {

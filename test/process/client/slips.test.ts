@@ -330,7 +330,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   admin: 'clusterStatus',
   table: 'atReadPoint completeIndex fillIndex refreshIndex noteUniqueIndex readLocally fold',
   transactions: `pending known adopt setKnob close loadCells streamLoad end isActive forget heuristic
-    read withRuns`,
+    read withJobSinks`,
   xa: 'rollbackStatus',
 };
 

@@ -1,10 +1,10 @@
-/** Admits the subtasks of a starting job to its runs. It may refuse, and touches no other job. */
+/** Lets the subtasks of a starting job join its job sinks, or refuses. It touches no other job. */
 import { legacyProducerOf } from './connector_0_1.ts';
 import { Predecessors, replay, seesExpired } from './predecessors.ts';
-import { epochCounterOf, jobOf, parseWriter, producerOf } from './run.ts';
-import type { Origin, RunRecord } from './run.ts';
-import { runKey } from './run_table.ts';
-import type { RunTable, RunsDependencies } from './run_table.ts';
+import { epochCounterOf, jobOf, parseWriter, producerOf } from './job_sink.ts';
+import type { Origin, JobSinkRecord } from './job_sink.ts';
+import { jobSinkKey } from './job_sink_table.ts';
+import type { JobSinkTable, JobSinksDependencies } from './job_sink_table.ts';
 
 export interface StartRequest {
   /** Unique for each submission. */
@@ -29,6 +29,7 @@ export interface JoinRequest extends StartRequest, Subtask {
 }
 
 export interface JoinAnswer {
+  /** The job sink's id. */
   readonly run: string;
   readonly producer: string;
   readonly epoch: number;
@@ -37,12 +38,12 @@ export interface JoinAnswer {
 }
 
 export class Admission {
-  readonly #dependencies: RunsDependencies;
-  readonly #runs: RunTable;
+  readonly #dependencies: JobSinksDependencies;
+  readonly #jobSinks: JobSinkTable;
 
-  constructor(dependencies: RunsDependencies, runs: RunTable) {
+  constructor(dependencies: JobSinksDependencies, jobSinks: JobSinkTable) {
     this.#dependencies = dependencies;
-    this.#runs = runs;
+    this.#jobSinks = jobSinks;
   }
 
   /** Changes nothing. Throws REPLAY or SUPERSEDED if a join with these states would. */
@@ -53,10 +54,10 @@ export class Admission {
         await this.#checkOrigin(request, origin);
         continue;
       }
-      const run = await this.#runs.get(origin.run);
-      if (run === null) continue;
-      await this.#runs.refuseSuperseded(run);
-      await this.#refuseOwnReplay(run, origin, () => true);
+      const jobSink = await this.#jobSinks.get(origin.run);
+      if (jobSink === null) continue;
+      await this.#jobSinks.refuseSuperseded(jobSink);
+      await this.#refuseOwnReplay(jobSink, origin, () => true);
     }
   }
 
@@ -64,14 +65,14 @@ export class Admission {
   join(asked: JoinRequest): Promise<JoinAnswer> {
     const request = this.#withTableNames(asked);
     const id = `${request.job}:${request.sink}`;
-    return this.#dependencies.queue.run(runKey(id), async () => {
-      const known = await this.#runs.get(id);
-      const run = await this.#admit(known ?? (await this.#newRun(id, request)), request);
-      if (run !== known || this.#runs.isStale(run)) await this.#runs.save(run);
+    return this.#dependencies.queue.run(jobSinkKey(id), async () => {
+      const known = await this.#jobSinks.get(id);
+      const jobSink = await this.#admit(known ?? (await this.#newJobSink(id, request)), request);
+      if (jobSink !== known || this.#jobSinks.isStale(jobSink)) await this.#jobSinks.save(jobSink);
       const producer = producerOf(id, request.subtask);
       const epoch = await this.#nextEpoch(request);
       await this.#dependencies.fence(producer, epoch);
-      return { run: id, producer, epoch, since: await this.#runs.now() };
+      return { run: id, producer, epoch, since: await this.#jobSinks.now() };
     });
   }
 
@@ -84,14 +85,17 @@ export class Admission {
     return { ...request, table: catalog.writable(request.table).name, from };
   }
 
-  async #newRun(id: string, { table, prefix, allowReplay, from }: JoinRequest): Promise<RunRecord> {
-    for (const origin of from) if (origin.run === id) await this.#runs.refuseReturn(origin);
-    const since = String(await this.#runs.now());
+  async #newJobSink(
+    id: string,
+    { table, prefix, allowReplay, from }: JoinRequest,
+  ): Promise<JobSinkRecord> {
+    for (const origin of from) if (origin.run === id) await this.#jobSinks.refuseReturn(origin);
+    const since = String(await this.#jobSinks.now());
     return { id, table, prefix, stream: id, since, allowReplay, origin: null, isActive: false };
   }
 
-  /** Throws REPLAY if the run itself has committed records that the subtask would write again. */
-  async #checkRestart(known: RunRecord, request: JoinRequest): Promise<void> {
+  /** Throws REPLAY if the job sink itself committed records that the subtask would write again. */
+  async #checkRestart(known: JobSinkRecord, request: JoinRequest): Promise<void> {
     // Without checkpoints the other subtasks may have finished, and rightly committed.
     const isOwn = (subtask: number): boolean => subtask % request.parallelism === request.subtask;
     const own = request.from.filter((origin) => origin.run === known.id);
@@ -102,23 +106,23 @@ export class Admission {
     }
   }
 
-  /** Returns the run's record, with its origin if this subtask is the first to know it. */
-  async #admit(known: RunRecord, request: JoinRequest): Promise<RunRecord> {
-    await this.#runs.refuseSuperseded(known);
+  /** Returns the job sink's record, with its origin if this subtask is the first to know it. */
+  async #admit(known: JobSinkRecord, request: JoinRequest): Promise<JobSinkRecord> {
+    await this.#jobSinks.refuseSuperseded(known);
     await this.#checkRestart(known, request);
-    let run = known;
+    let jobSink = known;
     for (const origin of request.from.filter((one) => one.run !== known.id)) {
-      if (run.origin === null) {
+      if (jobSink.origin === null) {
         const after = String(await this.#checkOrigin(request, origin));
-        const stream = (await this.#streamOf(origin)) ?? run.id;
-        run = { ...run, stream, origin: { ...origin, after }, isActive: false };
-      } else if (!run.isActive) {
+        const stream = (await this.#streamOf(origin)) ?? jobSink.id;
+        jobSink = { ...jobSink, stream, origin: { ...origin, after }, isActive: false };
+      } else if (!jobSink.isActive) {
         // A subtask's state may reach further back than the first one's. No state does not.
-        const after = origin.checkpoint === 0 ? BigInt(run.origin.after) : origin.after;
+        const after = origin.checkpoint === 0 ? BigInt(jobSink.origin.after) : origin.after;
         await this.#checkOrigin(request, { ...origin, after });
       }
     }
-    return run;
+    return jobSink;
   }
 
   /** Throws REPLAY. Returns an id up to which no predecessor can commit any more. */
@@ -126,7 +130,7 @@ export class Admission {
     const { ledger, registry } = this.#dependencies;
     const stream = await this.#streamOf(origin);
     const predecessors = new Predecessors(ledger, registry, { ...request, stream, origin });
-    let checkedTo = await this.#runs.now();
+    let checkedTo = await this.#jobSinks.now();
     for (const { txn } of await predecessors.undecided()) {
       if (txn.facts.id <= checkedTo) checkedTo = txn.facts.id - 1n;
     }
@@ -136,24 +140,24 @@ export class Admission {
 
   async #streamOf({ run, prefix, checkpoint }: Origin): Promise<string | null> {
     if (checkpoint === 0) return null;
-    return (await this.#runs.get(run))?.stream ?? run ?? prefix;
+    return (await this.#jobSinks.get(run))?.stream ?? run ?? prefix;
   }
 
   async #refuseOwnReplay(
-    run: RunRecord,
+    jobSink: JobSinkRecord,
     { checkpoint, after }: Pick<Origin, 'checkpoint' | 'after'>,
     covers: (subtask: number) => boolean,
   ): Promise<void> {
-    if (run.allowReplay) return;
+    if (jobSink.allowReplay) return;
     const { ledger } = this.#dependencies;
     for await (const record of ledger.records(after, seesExpired({ checkpoint, after }))) {
       const writer = record.state === 'COMMITTED' ? parseWriter(record) : null;
-      if (writer?.run !== run.id || writer.checkpoint <= checkpoint) continue;
+      if (writer?.jobSink !== jobSink.id || writer.checkpoint <= checkpoint) continue;
       if (covers(writer.subtask)) throw replay(record, checkpoint);
     }
   }
 
-  /** Returns an epoch that no label with this prefix and subtask has had, in any run or none. */
+  /** Returns an epoch that no label with this prefix and subtask has had, whatever its job sink. */
   #nextEpoch({ prefix, subtask }: JoinRequest): Promise<number> {
     const { queue, fences } = this.#dependencies;
     const counter = epochCounterOf(prefix);

@@ -1,21 +1,21 @@
 /**
- * The rules for version 0.1 of the Flink connector. It writes the same labels but joins no run, so
- * its jobs are told apart by label prefix and by time.
+ * The rules for version 0.1 of the Flink connector. It writes the same labels but joins no job
+ * sink, so its jobs are told apart by label prefix and by time.
  */
 import type { LedgerRecord } from '../ledger.ts';
-import type { Origin, Writer, Written } from './run.ts';
+import type { Origin, Writer, Written } from './job_sink.ts';
 
 /** Returns the producer whose epochs such a subtask has used in its labels. */
 export const legacyProducerOf = (prefix: string, subtask: number): string => `${prefix}-${subtask}`;
 
 /** Returns whether only a fence shuts the writer out, because it never asks who owns its prefix. */
-export const needsFence = (writer: Writer): boolean => writer.run === null;
+export const needsFence = (writer: Writer): boolean => writer.jobSink === null;
 
 /** Returns whether the state was saved by such a job. */
 export const isLegacyState = ({ run, checkpoint }: Origin): boolean =>
   run === null && checkpoint > 0;
 
-/** Returns whether a transaction without a run's record is of the sink, or of the one it resumes. */
+/** Returns whether a transaction without a job sink is of this sink, or of the one it resumes. */
 export function isOfSink(
   written: Written,
   writer: Writer,

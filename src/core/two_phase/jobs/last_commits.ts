@@ -1,6 +1,6 @@
 /** Selects the commits that a job's last checkpoint may name, which outlive their labels. */
 import type { LedgerRecord } from '../ledger.ts';
-import { parseWriter } from './run.ts';
+import { parseWriter } from './job_sink.ts';
 
 /** Bounds the status table if each job has a new prefix. */
 const KEPT_MAX = 100_000;
@@ -30,6 +30,6 @@ function subtaskOf(record: LedgerRecord): string | null {
   // ExactlyOnceWriter has the labels of a sink, in any namespace.
   const writer = parseWriter({ ...record, namespace: 'default' });
   if (writer === null) return null;
-  const sink = writer.run?.split(':')[1];
+  const sink = writer.jobSink?.split(':')[1];
   return JSON.stringify([namespace, tables, writer.prefix, sink, writer.subtask]);
 }

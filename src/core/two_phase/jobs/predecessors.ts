@@ -5,8 +5,8 @@ import type { Registry } from '../registry.ts';
 import { recordOfTxn, statusOfRecord } from '../txn.ts';
 import type { Txn } from '../txn.ts';
 import { findLegacyReplay, isLegacyState, isOfSink } from './connector_0_1.ts';
-import { jobOf, parseWriter } from './run.ts';
-import type { Origin, RunRecord, Writer, Written } from './run.ts';
+import { jobOf, parseWriter } from './job_sink.ts';
+import type { Origin, JobSinkRecord, Writer, Written } from './job_sink.ts';
 
 /** The starting sink. `stream` is null if it continues none. */
 interface Successor {
@@ -17,12 +17,12 @@ interface Successor {
   readonly origin: Origin | null;
 }
 
-/** Serves one request: it caches the records of runs. */
+/** Serves one request: it caches the records of job sinks. */
 export class Predecessors {
   readonly #ledger: Ledger;
   readonly #registry: Registry;
   readonly #successor: Successor;
-  readonly #runs = new Map<string, RunRecord | null>();
+  readonly #jobSinks = new Map<string, JobSinkRecord | null>();
 
   constructor(ledger: Ledger, registry: Registry, successor: Successor) {
     this.#ledger = ledger;
@@ -61,7 +61,7 @@ export class Predecessors {
       const writer = record.state === 'ABORTED' ? null : await this.#match(record);
       if (writer === null) continue;
       const isHeld =
-        jobOf(writer.run) === jobOf(origin.run) && writer.checkpoint <= origin.checkpoint;
+        jobOf(writer.jobSink) === jobOf(origin.run) && writer.checkpoint <= origin.checkpoint;
       if (isHeld || record.state === 'COMMITTED') yield { record, isHeld };
     }
   }
@@ -71,15 +71,18 @@ export class Predecessors {
     const { job, table, prefix, stream } = this.#successor;
     const writer = parseWriter(written);
     // The sinks of one job may share a prefix.
-    if (writer === null || jobOf(writer.run) === job) return null;
-    const run = writer.run === null ? null : await this.#runRecord(writer.run);
-    if (run === null) return isOfSink(written, writer, this.#successor) ? writer : null;
-    return run.table === table && (run.prefix === prefix || run.stream === stream) ? writer : null;
+    if (writer === null || jobOf(writer.jobSink) === job) return null;
+    const jobSink = writer.jobSink === null ? null : await this.#jobSinkRecord(writer.jobSink);
+    if (jobSink === null) return isOfSink(written, writer, this.#successor) ? writer : null;
+    return jobSink.table === table && (jobSink.prefix === prefix || jobSink.stream === stream)
+      ? writer
+      : null;
   }
 
-  async #runRecord(id: string): Promise<RunRecord | null> {
-    if (!this.#runs.has(id)) this.#runs.set(id, await this.#ledger.run<RunRecord>(id));
-    return this.#runs.get(id) ?? null;
+  async #jobSinkRecord(id: string): Promise<JobSinkRecord | null> {
+    if (!this.#jobSinks.has(id))
+      this.#jobSinks.set(id, await this.#ledger.jobSink<JobSinkRecord>(id));
+    return this.#jobSinks.get(id) ?? null;
   }
 }
 

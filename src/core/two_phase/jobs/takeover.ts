@@ -1,4 +1,4 @@
-/** Hands a sink over to a run: rolls back what earlier jobs and attempts left, and shuts them out. */
+/** A job sink's takeover: rolls back what earlier jobs and attempts left, and shuts them out. */
 import { keyOf } from '../registry.ts';
 import { badRequest } from '../requests.ts';
 import { recordOfTxn } from '../txn.ts';
@@ -6,10 +6,10 @@ import type { Txn } from '../txn.ts';
 import type { JoinAnswer, Subtask } from './admission.ts';
 import { needsFence } from './connector_0_1.ts';
 import { Predecessors } from './predecessors.ts';
-import { jobOf, parseWriter, producerOf } from './run.ts';
-import type { RunRecord } from './run.ts';
-import { runKey, tableKey } from './run_table.ts';
-import type { RunTable, RunsDependencies } from './run_table.ts';
+import { jobOf, parseWriter, producerOf } from './job_sink.ts';
+import type { JobSinkRecord } from './job_sink.ts';
+import { jobSinkKey, tableKey } from './job_sink_table.ts';
+import type { JobSinkTable, JobSinksDependencies } from './job_sink_table.ts';
 
 export interface TakeoverRequest extends Subtask, Omit<JoinAnswer, 'producer'> {
   /** All restored transactions are committed. Otherwise those up to `checkpoint` are spared. */
@@ -24,12 +24,12 @@ export interface TakeoverAnswer {
 }
 
 export class Takeover {
-  readonly #dependencies: RunsDependencies;
-  readonly #runs: RunTable;
+  readonly #dependencies: JobSinksDependencies;
+  readonly #jobSinks: JobSinkTable;
 
-  constructor(dependencies: RunsDependencies, runs: RunTable) {
+  constructor(dependencies: JobSinksDependencies, jobSinks: JobSinkTable) {
     this.#dependencies = dependencies;
-    this.#runs = runs;
+    this.#jobSinks = jobSinks;
   }
 
   /**
@@ -38,24 +38,25 @@ export class Takeover {
    */
   takeOver(request: TakeoverRequest): Promise<TakeoverAnswer> {
     const { queue, fences } = this.#dependencies;
-    return queue.run(runKey(request.run), async () => {
-      const run = await this.#runs.get(request.run);
-      if (run === null) throw badRequest(`run ${request.run} is unknown: join it first`);
-      await fences.check(producerOf(run.id, request.subtask), request.epoch);
-      await this.#runs.refuseSuperseded(run);
-      const former = run.isActive
+    return queue.run(jobSinkKey(request.run), async () => {
+      const jobSink = await this.#jobSinks.get(request.run);
+      if (jobSink === null) throw badRequest(`run ${request.run} is unknown: join it first`);
+      await fences.check(producerOf(jobSink.id, request.subtask), request.epoch);
+      await this.#jobSinks.refuseSuperseded(jobSink);
+      const former = jobSink.isActive
         ? []
-        : await queue.run(tableKey(run.table), () => this.#activate(run, request));
+        : await queue.run(tableKey(jobSink.table), () => this.#activate(jobSink, request));
       const own = await this.#sweepOwn(request);
-      return { aborted: [...former, ...own], since: await this.#runs.now() };
+      return { aborted: [...former, ...own], since: await this.#jobSinks.now() };
     });
   }
 
-  async #activate(run: RunRecord, request: TakeoverRequest): Promise<string[]> {
+  async #activate(jobSink: JobSinkRecord, request: TakeoverRequest): Promise<string[]> {
     const { ledger, registry, fence } = this.#dependencies;
-    const job = jobOf(run.id)!;
-    const origin = run.origin === null ? null : { ...run.origin, after: BigInt(run.origin.after) };
-    const predecessors = new Predecessors(ledger, registry, { ...run, job, origin });
+    const job = jobOf(jobSink.id)!;
+    const origin =
+      jobSink.origin === null ? null : { ...jobSink.origin, after: BigInt(jobSink.origin.after) };
+    const predecessors = new Predecessors(ledger, registry, { ...jobSink, job, origin });
     const undecided = await predecessors.undecided();
     // A sink that lost its state in a restore has committed nothing of that checkpoint.
     const scope = { ...request, settled: request.settled && origin !== null };
@@ -63,11 +64,11 @@ export class Takeover {
     // The record comes last: after a crash before it, the check is made again.
     const aborted = await this.#abort(
       doomed.map(({ txn }) => txn),
-      async () => (run.allowReplay ? undefined : predecessors.refuseReplay()),
+      async () => (jobSink.allowReplay ? undefined : predecessors.refuseReplay()),
     );
     const unowned = undecided.filter(({ writer }) => needsFence(writer));
     for (const producer of producersOf(unowned.map(({ txn }) => txn))) await fence(producer);
-    await this.#runs.activate(run);
+    await this.#jobSinks.activate(jobSink);
     return aborted;
   }
 
@@ -80,7 +81,7 @@ export class Takeover {
     const doomed = [...registry.all()].filter((txn) => {
       const writer = parseWriter(recordOfTxn(txn));
       return (
-        writer?.run === request.run &&
+        writer?.jobSink === request.run &&
         writer.subtask % request.parallelism === request.subtask &&
         txn.facts.id < request.since &&
         !isSpared(writer.checkpoint, request)

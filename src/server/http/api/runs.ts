@@ -1,5 +1,5 @@
 /** The routes that start the sink of a stream job: `/api/transaction/{check,join,takeover}`. */
-import { RUN_NAMES } from '../../../core/two_phase/index.ts';
+import { JOB_SINK_NAMES } from '../../../core/two_phase/index.ts';
 import type { Origin, StartRequest, Subtask } from '../../../core/two_phase/index.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { badRequest, bigintOf, flagOf, numberOf, textOf } from './request.ts';
@@ -9,23 +9,23 @@ import type { Router } from '../router.ts';
 export function addRunRoutes(router: Router, deps: ApiDependencies): void {
   const { transactions } = deps.connection;
   router.addJson('POST /api/transaction/check', (body) =>
-    transactions.withRuns((runs) => runs.check(parseStart(body))),
+    transactions.withJobSinks((sinks) => sinks.check(parseStart(body))),
   );
   router.addJson('POST /api/transaction/join', async (body) => {
-    const sink = parseName(body, 'sink', RUN_NAMES.id);
+    const sink = parseName(body, 'sink', JOB_SINK_NAMES.id);
     const request = { ...parseStart(body), ...parseSubtask(body), sink };
-    const answer = await transactions.withRuns((runs) => runs.join(request));
+    const answer = await transactions.withJobSinks((sinks) => sinks.join(request));
     return { ...answer, since: String(answer.since) };
   });
   router.addJson('POST /api/transaction/takeover', async (body) => {
     const request = {
       ...parseSubtask(body),
-      run: parseName(body, 'run', RUN_NAMES.run),
+      run: parseName(body, 'run', JOB_SINK_NAMES.jobSink),
       epoch: required(body, 'epoch', numberOf),
       since: required(body, 'since', bigintOf),
       settled: flagOf(body, 'settled'),
     };
-    const answer = await transactions.withRuns((runs) => runs.takeOver(request));
+    const answer = await transactions.withJobSinks((sinks) => sinks.takeOver(request));
     return { ...answer, since: String(answer.since) };
   });
 }
@@ -34,9 +34,9 @@ function parseStart(body: Parameters): StartRequest {
   const from: unknown = body['from'];
   if (!Array.isArray(from)) throw badRequest('from must be a list of restored states');
   return {
-    job: parseName(body, 'job_id', RUN_NAMES.id),
+    job: parseName(body, 'job_id', JOB_SINK_NAMES.id),
     table: required(body, 'table', textOf),
-    prefix: parseName(body, 'prefix', RUN_NAMES.prefix),
+    prefix: parseName(body, 'prefix', JOB_SINK_NAMES.prefix),
     from: from.map(parseOrigin),
     allowReplay: flagOf(body, 'allow_replay'),
   };
@@ -46,9 +46,10 @@ function parseOrigin(item: unknown): Origin {
   if (typeof item !== 'object' || item === null) throw badRequest('a state must be an object');
   const state = item as Parameters;
   return {
-    run: textOf(state, 'run') === undefined ? null : parseName(state, 'run', RUN_NAMES.run),
+    run:
+      textOf(state, 'run') === undefined ? null : parseName(state, 'run', JOB_SINK_NAMES.jobSink),
     table: required(state, 'table', textOf),
-    prefix: parseName(state, 'prefix', RUN_NAMES.prefix),
+    prefix: parseName(state, 'prefix', JOB_SINK_NAMES.prefix),
     checkpoint: required(state, 'checkpoint', numberOf),
     after: bigintOf(state, 'after') ?? 0n,
   };

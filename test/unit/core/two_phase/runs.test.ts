@@ -27,12 +27,12 @@ async function join(db: StoreConnection, start: Start) {
   const from = start.from ?? [{ run: null, table, prefix, checkpoint: 0, after: 0n }];
   const checkpoint = start.checkpoint ?? from[0]!.checkpoint;
   const request = { allowReplay: false, ...base, from, checkpoint };
-  const joined = await db.transactions.withRuns((runs) => runs.join(request));
+  const joined = await db.transactions.withJobSinks((sinks) => sinks.join(request));
   const { run, producer, epoch } = joined;
   let after = joined.since;
   const takeOver = async (settled = true) => {
     const asked = { ...request, ...joined, settled };
-    const answer = await db.transactions.withRuns((runs) => runs.takeOver(asked));
+    const answer = await db.transactions.withJobSinks((sinks) => sinks.takeOver(asked));
     after = answer.since;
     return answer.aborted;
   };
@@ -75,7 +75,9 @@ test('a refused start changes nothing, whichever subtask comes first', () =>
     await join(db, { ...two, subtask: 1, from: [], checkpoint: 1 });
     expect(await codeOf(join(db, { ...two, from: old }))).toBe('REPLAY');
     const check = { job: 'b', table: 't', prefix: 'p', from: old, allowReplay: false };
-    expect(await codeOf(db.transactions.withRuns((runs) => runs.check(check)))).toBe('REPLAY');
+    expect(await codeOf(db.transactions.withJobSinks((sinks) => sinks.check(check)))).toBe(
+      'REPLAY',
+    );
     expect(await db.transactions.list()).toEqual(before);
     await db.transactions.commit({ label: held });
     await first.commit(4);

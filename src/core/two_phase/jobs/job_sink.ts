@@ -1,20 +1,21 @@
 /**
- * The names and records of runs. A run is one sink of one submitted stream job, with all its
- * subtasks and restarts. A stream is a run together with the runs that resume from its checkpoints.
+ * The names and records of job sinks. A job sink is one sink of one submitted Flink job, with all
+ * its subtasks and restarts. A stream is a job sink together with those that resume from its
+ * checkpoints. The HTTP API and the stored records call a job sink's id `run`.
  *
- *     run       JOB:SINK
+ *     job sink  JOB:SINK
  *     producer  run:JOB:SINK:SUBTASK
  *     label     PREFIX-SUBTASK-CHECKPOINT-EPOCH
  *
  * A checkpoint holds the labels up to its own id. Version 0.1 of the Flink connector writes the
- * same labels without a run.
+ * same labels without a job sink.
  */
 import type { LedgerRecord } from '../ledger.ts';
 
-/** The forms of a job's or sink's id, of a run, and of a label prefix. */
-export const RUN_NAMES: Readonly<Record<'id' | 'run' | 'prefix', RegExp>> = {
+/** The forms of a job's or sink's id, of a job sink, and of a label prefix. */
+export const JOB_SINK_NAMES: Readonly<Record<'id' | 'jobSink' | 'prefix', RegExp>> = {
   id: /^[\w.-]{1,100}$/,
-  run: /^[\w.-]{1,100}:[\w.-]{1,100}$/,
+  jobSink: /^[\w.-]{1,100}:[\w.-]{1,100}$/,
   prefix: /^[\w.:-]{1,200}$/,
 };
 const PRODUCER = /^run:([^:]+:[^:]+):\d+$/;
@@ -22,7 +23,7 @@ const LABEL = /^(.+)-(\d{1,9})-(\d{1,15})-\d{1,18}$/;
 
 /** The state that a subtask starts from. */
 export interface Origin {
-  /** The run that took the checkpoint; null without state, and for a writer without a run. */
+  /** The job sink that took the checkpoint; null without state, and for a writer that has none. */
   readonly run: string | null;
   readonly table: string;
   readonly prefix: string;
@@ -33,7 +34,7 @@ export interface Origin {
 }
 
 /** Stored in the transaction status table as JSON, so 64-bit numbers are decimal text. */
-export interface RunRecord {
+export interface JobSinkRecord {
   readonly id: string;
   readonly table: string;
   readonly prefix: string;
@@ -53,24 +54,24 @@ export interface RunRecord {
 export type Written = Pick<LedgerRecord, 'namespace' | 'label' | 'producer' | 'tables'>;
 
 export interface Writer {
-  readonly run: string | null;
+  readonly jobSink: string | null;
   readonly prefix: string;
   readonly subtask: number;
   readonly checkpoint: number;
 }
 
-/** Returns the producer whose epoch counts the attempts of all runs with this prefix. */
+/** Returns the producer whose epoch counts the attempts of all job sinks with this prefix. */
 export const epochCounterOf = (prefix: string): string => `run:${prefix}:epochs`;
 
-export const producerPrefixOf = (run: string): string => `run:${run}:`;
+export const producerPrefixOf = (jobSink: string): string => `run:${jobSink}:`;
 
-export const producerOf = (run: string, subtask: number): string =>
-  `${producerPrefixOf(run)}${subtask}`;
+export const producerOf = (jobSink: string, subtask: number): string =>
+  `${producerPrefixOf(jobSink)}${subtask}`;
 
-export const runOf = (producer: string | null | undefined): string | null =>
+export const jobSinkOf = (producer: string | null | undefined): string | null =>
   PRODUCER.exec(producer ?? '')?.[1] ?? null;
 
-export const jobOf = (run: string | null): string | null => run?.split(':')[0] ?? null;
+export const jobOf = (jobSink: string | null): string | null => jobSink?.split(':')[0] ?? null;
 
 /** Returns null for a transaction that no exactly-once sink wrote. */
 export function parseWriter({
@@ -81,5 +82,5 @@ export function parseWriter({
   const match = namespace === 'default' ? LABEL.exec(label) : null;
   if (match === null) return null;
   const [subtask, checkpoint] = [Number(match[2]), Number(match[3])];
-  return { run: runOf(producer), prefix: match[1]!, subtask, checkpoint };
+  return { jobSink: jobSinkOf(producer), prefix: match[1]!, subtask, checkpoint };
 }
