@@ -1,6 +1,7 @@
 /** Imports and replays write what was asked for, where it was asked for, or nothing. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { replayInto, withLogSource } from '../../../../src/tools/export/tables/wal_replay.ts';
+import { replayInto } from '../../../../src/tools/export/tables/wal_replay.ts';
+import { withLogSource } from '../../../../src/tools/export/tables/wal_sources.ts';
 import { contentOf, onStore } from '../../../support/transactions.ts';
 
 test('the table that is named is written, not that of the export', () =>
