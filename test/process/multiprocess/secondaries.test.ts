@@ -1,4 +1,5 @@
 /** What a caller's secondaries keep, and what they cost. They need Linux. */
+import { readFileSync, writeFileSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { toScan } from '../../../src/base/calls/index.ts';
@@ -7,7 +8,7 @@ import type { Offer, OpenOptions, Secondary } from '../../../src/core/engine/ind
 import { processMemoryOf } from '../../../src/core/engine/process_memory.ts';
 import { open } from '../../../src/index.ts';
 import type { Result, StoreConnection } from '../../../src/index.ts';
-import { realEnv } from '../../../src/io/index.ts';
+import { HeadReader, realEnv } from '../../../src/io/index.ts';
 import type { Timers } from '../../../src/io/index.ts';
 import { SeededRandom } from '../../../src/io/sim/random.ts';
 import { MissAccount } from '../../../src/multiprocess/miss_accounts.ts';
@@ -16,7 +17,9 @@ import type { SecondaryHold } from '../../../src/multiprocess/secondaries.ts';
 import { SecondaryTable } from '../../../src/multiprocess/secondary_table.ts';
 import type { BlockCache } from '../../../src/storage/hfile/index.ts';
 import { Memstore } from '../../../src/storage/region/index.ts';
+import { TSO_AT } from '../../../src/storage/wal/format.ts';
 import { LogFollower } from '../../../src/storage/wal/index.ts';
+import { segmentPath } from '../../../src/storage/wal/segment.ts';
 import { openFiles } from '../../support/local_reads.ts';
 import { PATIENT, scratchFolder } from '../../support/processes.ts';
 import { hold } from '../../support/races.ts';
@@ -307,6 +310,78 @@ test('a request that is not of this version gets no offer, and a wrong edition a
     head.offer(head, { version: OFFER_VERSION, since })!.tables.length;
   const wrong = [7, { ...edition, series: 1 }, { ...edition, installs: 'x' }];
   expect([edition, ...wrong].map(countAfter)).toEqual([0, ...wrong.map(() => tables.length)]);
+});
+
+describe('an invariant', () => {
+  const REQUEST = { version: OFFER_VERSION, since: null };
+  const put = (db: StoreConnection, row: string) => db.table('t').put(row, { 'f:a': '1' });
+
+  /** Returns a pair whose secondary has caught up, and a list of the holder's logged errors. */
+  async function caughtUp() {
+    const made = await pair();
+    await put(made.db, 'a');
+    const secondary = await holdNow(made.secondaries);
+    const warn = vi.spyOn(made.db.engine.logger, 'warn');
+    const errors = () => warn.mock.calls.map(([fields]) => String(Reflect.get(fields, 'err')));
+    return { ...made, secondary, errors };
+  }
+
+  test('ends the offer if a published read point goes back', async () => {
+    const { db, secondary, errors } = await caughtUp();
+    const { readPoint } = db.engine;
+    expect(readPoint.mayMoveTo!(readPoint.high - 1, readPoint.low)).toBe(true);
+    expect(errors()).toEqual(['InvariantError: a published read point never goes back']);
+    expect([secondary.catchUp(), secondary.isObsolete]).toEqual([false, true]);
+  });
+
+  test('ends the offer if the read point has moved without being published', async () => {
+    const { db, secondary, errors } = await caughtUp();
+    const { readPoint } = db.engine;
+    const publish = readPoint.mayMoveTo;
+    readPoint.mayMoveTo = null;
+    await put(db, 'b');
+    readPoint.mayMoveTo = publish;
+    await put(db, 'c');
+    expect(errors()).toEqual(['InvariantError: the read point is published before it moves']);
+    expect([secondary.catchUp(), secondary.isObsolete]).toEqual([false, true]);
+  });
+
+  test('ends a secondary whose replay meets a commit again', async () => {
+    const { db, secondary, offers } = await caughtUp();
+    const read = vi.spyOn(LogFollower.prototype, 'read');
+    await put(db, 'b');
+    expect(secondary.catchUp()).toBe(true);
+    (read.mock.contexts[0] as LogFollower).moveTo(offers[0]!.from);
+    await put(db, 'c');
+    expect([secondary.catchUp(), secondary.isObsolete]).toEqual([false, true]);
+    expect(String(read.mock.results.at(-1)!.value)).toBe('InvariantError: replayed TSOs grow');
+    expect(await countRows(secondary, 't')).toBe(2);
+  });
+
+  test('is not broken by a record whose TSO is damaged', async () => {
+    const { db, secondary } = await caughtUp();
+    const { log, layout } = db.engine;
+    const { segment, offset } = log!.endPlace!;
+    await put(db, 'b');
+    const path = segmentPath(layout.wal, segment);
+    const damaged = readFileSync(path).fill(0, offset + TSO_AT, offset + TSO_AT + 8);
+    writeFileSync(path, damaged, { flag: 'r+' });
+    expect([secondary.catchUp(), secondary.isObsolete]).toEqual([false, false]);
+  });
+
+  test('refuses an offer while the secondary of the last one may still replay', async () => {
+    const { folder, head } = await pair();
+    const [env, ignore] = [realEnv({ workersMax: 0 }), () => undefined];
+    const callbacks = { onBlockRead: ignore, onShed: ignore };
+    const replica = await Replica.open({ env, folder, options: {}, ...callbacks });
+    const reader = new HeadReader(folder);
+    const follow = () => replica.follow(head.offer(replica, REQUEST)!, reader);
+    const first = await follow();
+    await expect(follow()).rejects.toThrow('only the newest secondary replays');
+    await first.close();
+    await replica.close();
+    reader.close();
+  });
 });
 
 describe("the process's memory", () => {

@@ -5,7 +5,7 @@
  * count in the shares of its process (`process_memory.ts`).
  */
 import { highOf, isLess, lowOf } from '../../../base/cell/index.ts';
-import { viewEnv } from '../../../io/index.ts';
+import { invariant, viewEnv } from '../../../io/index.ts';
 import type { Env, HeadReader } from '../../../io/index.ts';
 import { BlockCache } from '../../../storage/hfile/index.ts';
 import { DataLayout, Manifest } from '../../../storage/manifest/index.ts';
@@ -61,6 +61,8 @@ export class Replica implements PoolMember {
   readonly #leaveCachePool: (() => void) | undefined;
   /** The newest offer's tables. Null once it is closed. */
   #catalog: OfferedCatalog | null = null;
+  /** The newest offer's secondary, which alone may replay. */
+  #newest: Secondary | null = null;
   /** The catalogs in use, each with the number of its users: its secondary, and the replica. */
   readonly #users = new Map<OfferedCatalog, number>();
   #logSegmentBytes = 0;
@@ -112,6 +114,7 @@ export class Replica implements PoolMember {
    * so. Throws if the offer cannot be decoded, and must then be closed.
    */
   async follow(offer: Offer, head: HeadReader): Promise<Secondary> {
+    invariant(this.#newest?.isObsolete ?? true, 'only the newest secondary replays');
     const earlier = this.#catalog;
     const { catalog, lacksAfter } = this.#tables.next(offer, earlier);
     this.#users.set(catalog, 2);
@@ -134,7 +137,8 @@ export class Replica implements PoolMember {
       const engine = await startInMemory({ ...store, logger: SILENT, hasFeed: false });
       // A read could otherwise start a compaction.
       await engine.background.stop();
-      return new Secondary({ replica: this, engine, offerId: offer.id, head, release });
+      this.#newest = new Secondary({ replica: this, engine, offerId: offer.id, head, release });
+      return this.#newest;
     } catch (error) {
       await release();
       throw error;

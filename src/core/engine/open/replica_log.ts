@@ -4,14 +4,15 @@
  * A flush leaves a store with an empty memstore, although commits may have followed its start. The
  * replay then goes back to a mark before those commits, and the other memstores skip what they have.
  *
- * Invariant: each memstore has all its cells that lie before the position, and of any later record
- * all or none.
+ * Invariants: each memstore has all its cells that lie before the position, and of any later record
+ * all or none. The next commit has a greater TSO than every record before the position.
  */
 import { highOf, isLess, lowOf } from '../../../base/cell/index.ts';
+import { invariant } from '../../../io/index.ts';
 import type { FileSystem } from '../../../io/index.ts';
 import { cutDeadEdit } from '../../../storage/region/index.ts';
 import type { Memstore, Store } from '../../../storage/region/index.ts';
-import { LogFollower } from '../../../storage/wal/index.ts';
+import { KIND_COMMIT, LogFollower } from '../../../storage/wal/index.ts';
 import type { LogPlace, LogRecord } from '../../../storage/wal/index.ts';
 import type { Catalog } from '../state/catalog.ts';
 import type { TableState } from '../state/table_state.ts';
@@ -87,6 +88,9 @@ export class ReplicaLog {
   }
 
   readonly #onRecord = (record: LogRecord): void => {
+    // Damaged and recycled records fail their checksums, so the follower never passes them on.
+    const isNewest = isLess(this.#high, this.#low, record.tsoHigh, record.tsoLow);
+    invariant(isNewest || record.kind !== KIND_COMMIT, 'replayed TSOs grow');
     if (this.#unmarkedBytes >= MARK_BYTES) {
       const { segment, offset } = this.#follower;
       this.#marks.push({ segment, offset, high: this.#high, low: this.#low });
@@ -97,7 +101,7 @@ export class ReplicaLog {
     if (isRepeated) this.#written.clear();
     this.#replay!.takes = isRepeated ? this.#takes : null;
     this.#replay!.record(record);
-    if (!isLess(this.#high, this.#low, record.tsoHigh, record.tsoLow)) return;
+    if (!isNewest) return;
     this.#high = record.tsoHigh;
     this.#low = record.tsoLow;
   };
