@@ -1,4 +1,4 @@
-/** Cells as changes: from bytes to what a consumer gets. */
+/** Decodes a KeyValue into the `ChangeCell` that a consumer of the change feed gets. */
 import {
   KEY_AT,
   ROW_AT,

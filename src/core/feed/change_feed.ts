@@ -1,6 +1,6 @@
 /**
- * The change feed: the commits of the log, archived and live, in the order of their TSOs, up to the durable point. A commit
- * is given whole; what skipped the log shows as a gap.
+ * The change feed: reads the commits of the archived and the live WAL in TSO order, up to the
+ * durable point. A commit is reported whole. Writes that skipped the WAL appear as a gap.
  */
 import { joinHalves } from '../../base/cell/index.ts';
 import type { FeedHold, FeedHost } from '../engine/index.ts';

@@ -1,4 +1,4 @@
-/** MIN_DELTA: the events of each row folded into what remains of them. */
+/** The feed's MIN_DELTA mode: merges the successive events of each row into their net change. */
 import type { Columns, RowEvent } from './row_events.ts';
 
 const HELD_BYTES_MAX: number = 32 * 1024 * 1024;
@@ -6,13 +6,13 @@ const HELD_BYTES_MAX: number = 32 * 1024 * 1024;
 const EVENT_SIZE = 600;
 const COLUMN_SIZE = 250;
 
-/** Events taken in several rounds lead to the same state as those of one; a row then comes more than once. */
+/** With several calls of `take`, a row may come in each result. The final state is the same. */
 export class MinDelta {
   /** One event a row; two where a deletion cannot be said within the next. */
   readonly #rows = new Map<string, readonly RowEvent[]>();
   #sizeBytes = 0;
 
-  /** It is time to `take`. */
+  /** Whether the events have reached the memory limit, so that the caller must `take` them. */
   get isFull(): boolean {
     return this.#sizeBytes > HELD_BYTES_MAX;
   }
@@ -25,7 +25,7 @@ export class MinDelta {
     this.#sizeBytes += sizeOf(now) - sizeOf(held);
   }
 
-  /** Gives what it holds, in the order of the feed, and forgets it. */
+  /** Returns the merged events in the order of the feed, and forgets them. */
   take(): RowEvent[] {
     const events = [...this.#rows.values()].flat();
     this.#rows.clear();

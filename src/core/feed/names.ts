@@ -1,4 +1,4 @@
-/** Tables and families by the ids that the log has, of dropped ones too. */
+/** Maps the WAL's ids of tables and families to their names, also for dropped ones. */
 import type { Manifest, SchemaVersion } from '../../storage/manifest/index.ts';
 import { indexStateOf, recordFamiliesOf, tableSettings } from '../../base/model/index.ts';
 import { LEDGER_TABLE } from '../two_phase/index.ts';

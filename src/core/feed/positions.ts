@@ -1,7 +1,8 @@
 /**
- * The position of a remote reader is the TSO of a record in the WAL. The server's id cannot prove
- * that a store has all commits up to a position, because an older copy of the data folder has the
- * same id, and its clock moves on. That record does.
+ * Checks that a remote reader of the feed can resume at its position, which is the TSO of a WAL
+ * record. The data folder may have been replaced by an older copy. That copy has the same server
+ * id, and its TSOs soon pass the position, although it lacks commits. So only the presence of that
+ * very record proves that the store has all commits up to the position.
  */
 import { highOf, lowOf } from '../../base/cell/index.ts';
 import type { FeedHost } from '../engine/index.ts';

@@ -1,4 +1,6 @@
-/** Changes of cells as changes of rows: what was there before, what is there after. */
+/**
+ * Groups a commit's changed cells into one event for each row, with its values before and after.
+ */
 import type { ChangeCell, CommitChange } from '../../base/model/change.ts';
 
 /** `c` created, `u` updated (only with what was there before), `d` deleted. */

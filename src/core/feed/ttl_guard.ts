@@ -1,4 +1,7 @@
-/** Refuses cells with a time to live: their expiry is no commit, so a copy would keep them. */
+/**
+ * Refuses to feed cells with a TTL to a reader that keeps a copy of a table. An expiry is not a
+ * commit, so the feed would not report it, and the copy would keep the cells.
+ */
 import type { FeedHost } from '../engine/index.ts';
 import type { SchemaVersion } from '../../storage/manifest/index.ts';
 import type { ChangeCell } from '../../base/model/change.ts';

@@ -1,10 +1,12 @@
 /**
- * Cells of a transaction on their way to its commit, as bytes. Timestamp LATEST (2^63-1) stands for the commit's
- * millisecond, 2^63-2 for the one before it.
+ * The encoded cells of a transaction before its commit. The timestamp LATEST (2^63-1) stands for
+ * the commit's millisecond, and 2^63-2 for the one before it.
  *
- * A block of sorted cells, as it is kept in the ledger (big-endian):
- *     u32 table id · u32 family id · u32 bytes of the cells that follow · cells, each: u32 length · KeyValue
- * one after the other, ordered by table id, family id, and HBase's order of cells.
+ * The status table stores them as a block of groups, ordered by table id and family id. The cells
+ * of a group are in HBase's order. Numbers are big-endian.
+ *
+ *     group  u32 table id · u32 family id · u32 bytes of the cells that follow · cells
+ *     cell   u32 length · KeyValue
  */
 import { crc32c, keyValueFault, putU32, u32 } from '../../base/cell/index.ts';
 import { CorruptionException } from '../../io/index.ts';

@@ -1,6 +1,6 @@
 /**
- * Time-outs of open and prepared transactions, and the expiry of labels, by the oracle's guarded
- * clock. An abort loses data, so a step that this clock follows suspends them too, if it exceeds
+ * Times out open and prepared transactions, and expires labels, by the oracle's clock. An abort
+ * loses data, so time-outs are suspended while that clock has jumped forward by more than
  * `tso_clock_backward_startup_threshold_ms`.
  */
 import type { TransactionHost } from '../engine/index.ts';

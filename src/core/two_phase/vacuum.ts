@@ -1,4 +1,7 @@
-/** The transactions' part of a vacuum. A prepared transaction's cells outlive it in its slot. */
+/**
+ * The transactions' part of a vacuum. The cells of a prepared transaction stay in its slot of the
+ * status table (ledger.ts) after its decision, so a vacuum must erase them there too.
+ */
 import type { VacuumHolder } from '../../base/model/index.ts';
 import type { Ledger } from './ledger.ts';
 import type { Registry } from './registry.ts';

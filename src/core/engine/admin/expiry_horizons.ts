@@ -1,8 +1,10 @@
 /**
- * Keeps a longer TTL from reviving the records of an indexed table, which may have lost their entries
- * and their unique values. The alter that raises the TTL also sets an expiry horizon
- * (model/indexes/definition.ts). Being in the descriptor, it also holds for the older files that a
- * restore brings back, so it stays until it is in the way of a write.
+ * Keeps expired records expired when the TTL of an indexed table is raised. Such records may have
+ * lost their index entries, and others may have taken their unique values, so they must not return.
+ *
+ * The alter therefore sets an expiry horizon: a timestamp before which cells stay expired
+ * (base/model/saved_types/indexes/definition.ts). The horizon is in the descriptor, so it also
+ * covers older files that a restore brings back. It stays until a write needs an older timestamp.
  */
 import { joinHalves } from '../../../base/cell/index.ts';
 import { familyOfName, familySettings, readIndexes } from '../../../base/model/index.ts';

@@ -1,4 +1,4 @@
-/** The changes of a descriptor that would make an index wrong. */
+/** Refuses the changes of a table descriptor that would make one of its indexes wrong. */
 import { DoNotRetryIOException, familyOfName, familySettings } from '../../../base/model/index.ts';
 import { indexStateOf, isSameDefinition, readIndexes } from '../../../base/model/index.ts';
 import type { FamilySettings, SavedIndex, TableSchema } from '../../../base/model/index.ts';

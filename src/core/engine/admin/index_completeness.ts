@@ -1,4 +1,7 @@
-/** Decides which indexes a new descriptor calls complete. No client has a say in that. */
+/**
+ * Decides which indexes of a new descriptor are marked complete, whatever the client has sent. An
+ * index of several fields is complete if it also has entries for records that lack some of them.
+ */
 import { TTL_FOREVER, completenessOf, familyOfName } from '../../../base/model/index.ts';
 import { familySettings, readIndexes, withCompleteness } from '../../../base/model/index.ts';
 import type { SavedIndex, TableSchema } from '../../../base/model/index.ts';

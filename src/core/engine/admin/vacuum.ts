@@ -46,11 +46,11 @@ interface VacuumDependencies extends HolderDependencies {
 
 export class Vacuum {
   /**
-   * Set by `txn/`. Erases the cells of decided transactions from the status table, and returns the
-   * transactions that still hold cells.
+   * Set by `two_phase`. Erases the cells of decided transactions from the status table, and returns
+   * the transactions that still hold cells.
    */
   eraseTransactions: () => Promise<VacuumHolder[]> = () => Promise.resolve([]);
-  /** Set by `txn/`. Returns the same transactions, and erases nothing. */
+  /** Set by `two_phase`. Returns the same transactions, and erases nothing. */
   listTransactions: () => VacuumHolder[] = () => [];
   readonly #deps: VacuumDependencies;
   readonly #mutex = new Mutex();

@@ -1,7 +1,10 @@
 /**
- * Remembers each store's last compaction that did not end. Compactions of more than half its work
- * rest for an hour, and smaller ones go first, so that it cannot take every short run. The record is
- * written before the work begins, because a killed process writes nothing.
+ * Backs off after a compaction that was interrupted or ran out of disk space. A program that runs
+ * only briefly would otherwise begin the same large compaction each time, and never finish one.
+ *
+ * For an hour, the store then *rests*: compactions of more than half that work wait, and smaller
+ * ones go first. The record is written before the work begins, because a killed process writes
+ * nothing.
  *
  *     setting                          value
  *     maintenance.unfinished/STORE     "TIME WORK REASON FILE…": two times in milliseconds and,

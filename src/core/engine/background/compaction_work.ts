@@ -1,6 +1,7 @@
 /**
- * Estimates how long a rewrite takes, to decide what a short program begins. The rates are those of
- * a slow core. A deadline, not the estimate, bounds the wait of an open or a close.
+ * Estimates how long a compaction takes, so that a program that runs only briefly starts none that
+ * it cannot finish. The rates are those of a slow core. The wait of an open or a close is bounded
+ * by a deadline, not by this estimate.
  */
 import type { FamilySettings } from '../../../base/model/index.ts';
 import type { StoreFile } from '../../../storage/region/index.ts';

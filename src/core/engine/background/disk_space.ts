@@ -1,4 +1,7 @@
-/** Decides when a rewrite gives up history for lack of disk space, and how much space it leaves. */
+/**
+ * Fits compactions into the free disk space. Decides how much space they must leave, and when they
+ * save space by writing no history file (the dropped cells, kept for time-travel reads).
+ */
 import { DiskFullException } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type { DataLayout } from '../../../storage/manifest/index.ts';

@@ -1,7 +1,7 @@
 /**
- * The install at the end of a flush or compaction. It is a commit of its own: its TSO is the drop
- * TSO of the cells that the rewrite left out, and the manifest records it before the read point
- * passes it.
+ * Replaces a store's files at the end of a flush or compaction. This install (installer.ts) is a
+ * commit of its own. Time-travel reads before its TSO, the *drop TSO*, still see the cells that the
+ * rewrite left out. The manifest records the install before the read point passes that TSO.
  */
 import { put, remove } from '../../../storage/manifest/index.ts';
 import type { Edit, FileRecord } from '../../../storage/manifest/index.ts';

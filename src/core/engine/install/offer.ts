@@ -1,4 +1,8 @@
-/** The holder's tables, as it describes them to the secondaries of other processes (`head.ts`). */
+/**
+ * An offer describes the tables and files of an open store to another process, which then reads
+ * them itself (`head.ts`). A process that has had an offer gets only the tables that have changed
+ * since.
+ */
 import { joinHalves } from '../../../base/cell/index.ts';
 import { Packer, packEdit, put } from '../../../storage/manifest/index.ts';
 import type { AnyEdit, Manifest } from '../../../storage/manifest/index.ts';

@@ -1,4 +1,4 @@
-/** The error of a load or an import that fails halfway says what the table keeps. */
+/** Adds to the error of a failed load or import which of its rows stay in the table. */
 import { RegionTooBusyException } from '../../../base/model/index.ts';
 import { DiskFullException, StoreException, shortenMessage } from '../../../io/index.ts';
 import { CloseLossException } from '../background/close_policy.ts';

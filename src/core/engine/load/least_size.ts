@@ -1,7 +1,8 @@
 /**
- * A lower bound of the disk space that staged rows would take if they were written in batches. Every
- * row is then in the WAL or in a store file, so the bound is the smaller of these two sizes. The files
- * are encoded and compressed as the table's, and are only measured.
+ * When the disk is too full to sort a load, ordinary batches of writes may still fit. This file
+ * computes a lower bound of the space that they need, so that a hopeless load is refused at once.
+ * Every row is then in the WAL or in a store file, so the bound is the smaller of these two sizes.
+ * The files are encoded and compressed as the table's, and are only measured.
  */
 import { crc32c } from '../../../base/cell/index.ts';
 import { TTL_FOREVER } from '../../../base/model/index.ts';

@@ -1,4 +1,6 @@
-/** The rule for when a load or an import may stage its rows, and write a large load past the WAL. */
+/**
+ * Decides when a load or an import may use `StagedRows`, and from which size it bypasses the WAL.
+ */
 import type { RegionServer } from '../region_server.ts';
 import type { TableState } from '../state/table_state.ts';
 

@@ -1,9 +1,11 @@
 /**
- * The rows of a load or an import into an empty table, with their index entries. They come in any
- * order. Those of a large load are sorted in bounded memory, and become store files in one commit,
- * past the WAL and the memstores. Those of a small one go through the WAL as they were encoded.
- * Whatever is unusual is left to the caller's ordinary writes, which have the messages. So are rows
- * that the disk is too short to sort, unless those writes certainly cannot fit either.
+ * Collects the rows of a load or an import into an empty table, in any order, with their index
+ * entries. A large load is sorted in bounded memory and becomes store files in one commit, which
+ * bypasses the WAL and the memstores. A small one goes through the WAL as it was encoded.
+ *
+ * In any unusual case, such as a repeated row key, the caller falls back to ordinary writes, which
+ * report the errors. It also does so if the disk is too full for the sort, unless those writes
+ * certainly cannot fit either.
  */
 import { laterCellsAt } from '../../../base/cell/index.ts';
 import { toRow } from '../../../base/model/index.ts';

@@ -57,7 +57,7 @@ interface Pass extends MaintainOptions {
 }
 
 export class Maintenance {
-  /** Set by `txn/`. Ends the transactions and forgets the labels that have expired by `nowMs`. */
+  /** Set by `two_phase`. Ends the transactions and forgets the labels expired by `nowMs`. */
   sweepLabels: ((nowMs: number) => Promise<void>) | null = null;
   failures = 0;
   readonly #deps: MaintenanceDependencies;
@@ -111,7 +111,7 @@ export class Maintenance {
       const isWanted = !this.#deps.recovery.cleanClose || measured.ready.some(isOverdue);
       if (isWanted) await this.#compactAll(pass);
     };
-    // What takes longer goes on beside the program.
+    // Work that takes longer continues in the background.
     await within(this.#deps.env.timers, OPEN_WAIT_MS, this.#runCompactions(compact), undefined);
   }
 

@@ -21,7 +21,7 @@ const MEMORY_SEGMENT_BYTES = 1024 * 1024;
 const MEMORY_LOG_BYTES = 16 * MEMORY_SEGMENT_BYTES;
 const MEMORY_ARCHIVE_BYTES = 32 * MEMORY_SEGMENT_BYTES;
 
-/** What `startInMemory` builds an engine from. */
+/** The dependencies from which `startInMemory` builds an engine. */
 export interface MemoryStore extends Pick<RegionServer, 'env' | 'layout' | 'manifest'> {
   readonly settings: Settings;
   readonly logger: Logger;

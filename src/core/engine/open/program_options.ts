@@ -1,7 +1,10 @@
 /**
- * The options by which a program limits compactions. Each open by a program replaces the record,
- * and tools follow it, so that a command purges no cells that the program means to keep. If
- * they turn compactions off, `serve` compacts by its own options, but keeps markers and the record.
+ * Saves a program's compaction options in the manifest, so that a command which opens the folder
+ * later purges no cells that the program means to keep. Each open by a program replaces the saved
+ * options, and commands follow them.
+ *
+ * `cellar serve` compacts by its own options. If the program has turned compactions off, the server
+ * keeps delete markers, and leaves the saved options as they are.
  */
 import { MAJOR_PERIOD } from '../background/compaction_rules.ts';
 import type { Manifest } from '../../../storage/manifest/index.ts';

@@ -1,4 +1,7 @@
-/** A repair works on a closed folder, so the next open writes its record for the change feed. */
+/**
+ * Reports a repair to the change feed. A repair works on a closed folder, so it leaves a setting in
+ * the manifest, from which the next open writes a control record into the WAL.
+ */
 import { StoreException } from '../../../io/index.ts';
 import { REPAIRED_TABLES } from '../../../storage/manifest/index.ts';
 import type { RegionServer } from '../region_server.ts';

@@ -1,8 +1,10 @@
 /**
- * What one process keeps of a store that another holds: tables, unflushed cells, open files and a
- * block cache. It outlasts the holder's installs, and each offer's `Secondary` reads a part of it.
- * Only the newest secondary replays. Unless the caller has set sizes of its own, cells and cache
- * count in the shares of its process (`process_memory.ts`).
+ * A replica is one process's cache of a store that another process holds: its tables, unflushed
+ * cells, open files and blocks. A `Secondary` reads through it, and ends with the holder's next
+ * flush or other install. The replica outlasts that, so the next secondary need not start afresh.
+ *
+ * Only the newest secondary replays the WAL. Unless the caller has set sizes of its own, the cells
+ * and the block cache count against the budgets of the process (`process_memory.ts`).
  */
 import { highOf, isLess, lowOf } from '../../../base/cell/index.ts';
 import { invariant, viewEnv } from '../../../io/index.ts';
@@ -50,7 +52,10 @@ export class Replica implements PoolMember {
   /** The memory of the unflushed cells, when they were last measured. */
   heapBytes = 0;
   readonly #deps: ReplicaDependencies;
-  /** No path is below its root, so every write is refused. It has no size, so no engine joins a pool. */
+  /**
+   * A read-only view: it writes only below its root, and no path lies there. It has no
+   * `memoryBytes`, so the secondaries' engines do not join the memory pools of the process.
+   */
   readonly #env: Env;
   readonly #layout: DataLayout;
   readonly #files: StoreFiles;

@@ -1,8 +1,9 @@
 /**
  * Replays the holder's WAL into the memstores of a replica (`replica.ts`), across its offers.
  *
- * A flush leaves a store with an empty memstore, although commits may have followed its start. The
- * replay then goes back to a mark before those commits, and the other memstores skip what they have.
+ * When the holder has flushed a store, the replica replaces that store's memstore by an empty one.
+ * Commits made during the flush are not in the new file, so they must be replayed again. The replay
+ * goes back to a saved position before them, a *mark*. The other memstores skip what they have.
  *
  * Invariants: each memstore has all its cells that lie before the position, and of any later record
  * all or none. The next commit has a greater TSO than every record before the position.

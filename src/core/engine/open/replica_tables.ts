@@ -1,7 +1,9 @@
 /**
- * The tables of a replica (`replica.ts`). A table is built at its first read or WAL record. The next
- * offer shares the tables that no install has touched. Of the others it shares each file that is
- * left, each memstore that was not flushed, and each store that has kept both, with its dead ranges.
+ * The tables of a replica (`replica.ts`). A table is built at its first read or WAL record.
+ *
+ * After a flush or another install in the holder, the replica gets a new offer, and reuses what it
+ * can. Untouched tables are reused whole. A changed table keeps its remaining files and its
+ * unflushed memstores. A store that has kept both is reused with its dead ranges.
  *
  * Invariant: an offer's tables never change, except that their memstores get later commits.
  */
@@ -65,7 +67,7 @@ export class ReplicaTables {
   readonly #env: Env;
   readonly #storeFiles: StoreFiles;
   readonly #packer = new Packer();
-  /** What the built tables have, each with the number of those tables. */
+  /** The files and memstores of the built tables, each with the number of tables that use it. */
   readonly #files = new Map<StoreFile, { readonly table: string; users: number }>();
   readonly #memstores = new Map<Memstore, number>();
 

@@ -1,4 +1,8 @@
-/** A `RowSink` for the entries of an index, which finds the keys that they name: their range and hashes. */
+/**
+ * Summarizes the row keys that a range of index entries points to: the least, the greatest and a
+ * bitmap of their hashes. An aggregate over an index uses that to decide whether one scan of the
+ * records is cheaper than a lookup for each entry.
+ */
 import { NO_BYTES, NO_WORDS, wordsOf } from '../../../base/cell/index.ts';
 import { spanAt, spanLength, type PlainRow } from '../../../base/codec/index.ts';
 import type { Result } from '../../../base/model/index.ts';

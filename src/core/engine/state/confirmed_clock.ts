@@ -1,6 +1,8 @@
 /**
- * The time of automatic work, which lags behind the wall clock until `tso/clock_rule.ts` confirms
- * it. The pause between two processes counts as a step of the clock, because it looks like one.
+ * The clock by which background work deletes expired data. A wall clock that jumps forward by
+ * mistake would make it delete too much. This clock therefore follows a jump only once
+ * `storage/tso/clock_rule.ts` has confirmed it. The pause between two processes counts as a jump,
+ * because it looks like one.
  *
  *     setting       value
  *     clock.seen    "SEEN CONFIRMED" in milliseconds: the wall time and the confirmed time at the

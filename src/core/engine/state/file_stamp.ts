@@ -1,4 +1,7 @@
-/** Converts the write number and timestamp that a load assigned to a file for its reader. */
+/**
+ * The cells of a bulk-loaded or staged file get their write number, and perhaps their timestamp,
+ * from the file's manifest record. This file converts those values to the reader's `FileStamp`.
+ */
 import { BEFORE_LOW, LATEST_HIGH, highOf, joinHalves, lowOf } from '../../../base/cell/index.ts';
 import type { FileStamp } from '../../../storage/hfile/index.ts';
 import type { FileRecord } from '../../../storage/manifest/index.ts';

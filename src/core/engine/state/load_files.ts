@@ -1,6 +1,6 @@
 /**
- * Remembers the store files of a sorted load from before their creation until its commit, so that the
- * next open can delete them after a crash. It would otherwise keep a complete one in lost+found.
+ * Lists the store files that a sorted load is writing, from before their creation until its commit.
+ * After a crash, the next open deletes them. It would otherwise keep complete ones in lost+found.
  *
  *     setting         value
  *     run.file/NAME   the path of the file with this base name, relative to the data folder

@@ -1,6 +1,7 @@
 /**
- * Answers an operation for a run on a secondary that cannot read a file. That run is void, but its
- * work must be able to end as if nothing had happened.
+ * Runs in the holder, for a transaction on a secondary that has failed to read a file. The
+ * transaction will be discarded and repeated (`local_run.ts`), but its callback must not see the
+ * failure. So the holder computes the results of its remaining operations, and commits nothing.
  */
 import { highOf, lowOf } from '../../../base/cell/index.ts';
 import type { GroupSnapshot, StandInRead } from '../../../base/calls/index.ts';

@@ -1,10 +1,12 @@
 /**
- * Works out the value that an indexed column has after a commit, by HBase's rules of timestamps.
+ * Predicts the value that an indexed column has after a commit, by HBase's rules of timestamps.
  *
- * It may expect a value that turns out to be hidden or expired, because reads ignore such an entry.
- * It never expects another value than the one that stays. For that, a cell without a timestamp must
- * be later than all that have one, and no value may lie beneath one that expires or is deleted. A
- * spare entry covers the case that none stays.
+ * The predicted value may turn out to be hidden or expired. That is harmless, because reads ignore
+ * such an entry, and a spare entry (spare_entries.ts) covers the absent value. But no other value
+ * may become visible instead, since it would have no entry. Two rules ensure that:
+ *
+ * 1. A cell without a timestamp is written later than all cells that have one.
+ * 2. No older value stays beneath one that expires or is deleted.
  */
 import { BEFORE_LOW, LATEST_HIGH, LATEST_LOW } from '../../../base/cell/index.ts';
 import { TYPE_PUT } from '../../../base/cell/index.ts';

@@ -1,9 +1,10 @@
 /**
- * Deletes the versions that a typed write overwrites, if they would return when its cells expire.
+ * A typed write with a TTL may overwrite a value that would live longer. That older version would
+ * reappear when the new cell expires, so the write deletes it.
  *
- * Of the stored versions only the visible one is read. If that expires first, so do those beneath it,
- * because its own write has deleted any other. So a value that is renewed with one `ttl` needs no
- * marker, and keeps its history.
+ * Only the visible version is read. If it expires before the new cell, so do the versions beneath
+ * it, because its own write has deleted any that would not. So a value that is always renewed with
+ * the same `ttl` needs no marker, and keeps its history.
  */
 import { TYPE_PUT, mapKeyOf, rowIn } from '../../../base/cell/index.ts';
 import { ALL_TIME, DoNotRetryIOException, columnName } from '../../../base/model/index.ts';

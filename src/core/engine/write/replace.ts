@@ -1,4 +1,4 @@
-/** The engine's part of `replace`, alone or in a transaction. The rules are in `mutation`. */
+/** The engine's part of `replace`, alone or in a transaction. The rules are in `base/mutation`. */
 import { NO_BYTES } from '../../../base/cell/index.ts';
 import { ALL_TIME, normalizeRead } from '../../../base/model/index.ts';
 import type { Cell, Column, ReadSpec, Result } from '../../../base/model/index.ts';

@@ -1,4 +1,4 @@
-/** The raw reads of a write, which a get cannot make. */
+/** Reads one row with a scanner, for a write that needs raw cells, which a get does not return. */
 import { END, WAIT } from '../../../base/cell/index.ts';
 import type { Cell, ScanSpec } from '../../../base/model/index.ts';
 import { CellBatch } from '../../../storage/region/index.ts';

@@ -1,4 +1,8 @@
-/** Selects the commits that a job's last checkpoint may name, which outlive their labels. */
+/**
+ * A Flink job that resumes from an old checkpoint commits the transactions in it again, and must
+ * learn that they are committed. So the records of each subtask's last commits are kept after their
+ * labels have expired. This file selects those records.
+ */
 import type { LedgerRecord } from '../ledger.ts';
 import { parseWriter } from './job_sink.ts';
 

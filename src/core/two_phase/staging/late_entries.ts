@@ -1,7 +1,11 @@
 /**
- * The index entries that a staged transaction gets only at its commit. If it deletes a later field of an
- * index and leaves another alone, the entry depends on the record as it is then. A transaction that an
- * earlier process has prepared may be of 0.9.0 or earlier, and have no entry with an absent value.
+ * Finds the index entries that a staged transaction can compute only at its commit. There are two
+ * cases:
+ *
+ * 1. It deletes a later field of an index and leaves another alone. The entry then depends on the
+ *    record as it is at the commit.
+ * 2. An earlier process prepared it. If that was release 0.9.0 or earlier, it wrote no entries for
+ *    absent values.
  */
 import { MutationBuffer } from '../../../storage/region/index.ts';
 import { PreparedEntries, addLateEntries, drive } from '../../engine/index.ts';
