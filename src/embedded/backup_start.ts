@@ -1,4 +1,7 @@
-/** Starts the backups that other users of a shared folder count on. */
+/**
+ * Starts scheduled backups in the holder of a shared folder on behalf of other processes: those
+ * that a caller asks for, and those that the previous holder was taking.
+ */
 import {
   BackupSchedule,
   hasHadSchedule,

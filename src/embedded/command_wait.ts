@@ -1,4 +1,7 @@
-/** How a program that starts, or a command that writes, gets its folder from a command. */
+/**
+ * Opens a folder that a command such as an export or a check holds. A starting program, or a
+ * command that writes, asks that command to release the folder, and retries until it has.
+ */
 import { HeldInRoleException, isMarked, pause, setMark } from '../io/index.ts';
 
 const POLL_MS = 50;

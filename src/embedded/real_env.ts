@@ -1,4 +1,4 @@
-/** The public `realEnv`. That of `io` lies below the checks of options. */
+/** The public `realEnv`: that of `io`, with a check of its options, which `io` cannot import. */
 import { refuseOptions } from '../base/model/index.ts';
 import { realEnv as createEnv } from '../io/index.ts';
 import type { Env, RealEnvOptions } from '../io/index.ts';

@@ -1,4 +1,7 @@
-/** How a server gets a folder that programs share. They go on through its local socket. */
+/**
+ * Lets a starting server take a folder over from programs that share it. Their holder is asked to
+ * release it, and all of them continue as clients of the server's local socket.
+ */
 import { dialHolder } from '../client/index.ts';
 import { StoreConnection, inheritBackups } from '../embedded/index.ts';
 import {

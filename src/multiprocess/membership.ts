@@ -1,9 +1,9 @@
 /**
- * One caller's place in a shared folder: it holds the store, has a socket to the holder, or is
- * searching for either. The folder's lock decides who holds; there is no election.
+ * The state of one caller of a shared folder: it holds the store, has a socket to the holder, or is
+ * searching for either. The caller that gets the folder's lock is the holder; there is no election.
  *
- * A search keeps no process alive by itself, so that an idle caller can exit. Whoever waits for it
- * does.
+ * A search keeps no process alive by itself, so that an idle caller can exit. A call that waits for
+ * the search does keep it alive.
  */
 import { type Task, requireVisible } from '../tools/tasks/index.ts';
 import { BACKUP_WARNING } from '../tools/backup/index.ts';

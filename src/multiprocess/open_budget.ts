@@ -1,6 +1,8 @@
 /**
- * Decides when a caller asks for an offer. It counts in calls: each local read saves one, and each
- * offer costs some. So a caller that gains nothing from its secondaries also loses little.
+ * Decides when a caller opens a secondary for local reads. It needs a new offer from the holder
+ * after each flush, which may cost more than the local reads save. The budget counts in calls to
+ * the holder: each local read saves one, and each offer costs several. So a caller that gains
+ * nothing from its secondaries also loses little.
  */
 
 /** A new replica costs about as much as this many calls, and its next secondary as much as these. */

@@ -1,4 +1,8 @@
-/** The context of a long job, such as a backup: its cancellation, rate limit and progress. */
+/**
+ * Code that backups, exports and migrations share. This file exports the context of a long job: its
+ * cancellation, rate limit and progress. The other files are imported by path: checksummed files
+ * and manifests, locks of output folders, errors, and the building of a new store.
+ */
 export * from './notes.ts';
 export * from './scans.ts';
 export * from './work.ts';

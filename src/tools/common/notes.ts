@@ -1,4 +1,4 @@
-/** What a user must still learn when work has failed or was interrupted, such as a snapshot's name. */
+/** Adds to an error what the user must know of the failed work, such as a kept snapshot's name. */
 
 const NOTES = new WeakMap<Error, string>();
 

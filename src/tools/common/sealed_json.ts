@@ -1,10 +1,11 @@
 /**
- * Manifests of exports and backups: JSON for people and programs, sealed by a CRC-32 of its own.
+ * The manifests of exports and backups: JSON that is *sealed*, which means it has its own CRC-32.
  *
  *     { "format": "…", "version": 1, …, "crc32": "8 hex digits" }
  *
- * The CRC is that of the object without `crc32`, written by JSON.stringify without spaces, in the order of its members. 64-bit
- * numbers are strings of digits. The last byte of the file is a line feed: without it the file is cut.
+ * The CRC covers the object without `crc32`, as JSON.stringify writes it without spaces, in the
+ * order of its members. 64-bit numbers are strings of digits. The file ends with a line feed, and
+ * counts as truncated without it.
  */
 import { crc32 } from 'node:zlib';
 import { CorruptionException } from '../../io/index.ts';

@@ -1,11 +1,12 @@
 /**
- * Where in a cluster's logs the copy of a followed table began. A new peer is sent the servers'
- * current logs from their start, so also edits of rows that were truncated away, of families that
- * were dropped, and of an earlier table of the same name.
+ * `pull --follow` copies a table and then applies the cluster's replicated edits. This file decides
+ * which of those edits are older than the copy. A new peer is sent the servers' current WALs from
+ * their start. Those may have edits of truncated rows, of dropped families, and of an earlier table
+ * of the same name.
  *
- * An edit is older than the copy if the cluster's clock says so and its region's read point does not
- * deny it. The clock alone would lose a write that was stamped before the copy and visible after it.
- * Read points alone do not cover the regions that were gone by then.
+ * An edit is older than the copy if the cluster's clock says so, and if it is not above its
+ * region's read point. The clock alone would lose a write that got its time before the copy and
+ * became visible after it. Read points alone do not cover the regions that were gone by then.
  */
 import type { Work } from '../common/index.ts';
 import type { ClusterConnection } from '../../client/index.ts';

@@ -1,4 +1,4 @@
-/** The local tables that one run of a pull creates or empties, and the way back to what it found. */
+/** Creates or empties the local tables of a pull, and can undo that if the pull fails. */
 import { crc32c, equalBytes, joinHalves } from '../../base/cell/index.ts';
 import { parseTableName } from '../../base/model/index.ts';
 import type { Cell, ScanOptions, TableDescription } from '../../base/model/index.ts';

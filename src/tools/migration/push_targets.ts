@@ -1,10 +1,11 @@
 /**
- * The cluster's tables, as a push may treat them. Every truncation, drop and change of schema that a
- * push makes on the cluster is made here.
+ * Makes every truncation, drop and schema change of a push on the cluster, and decides which of the
+ * cluster's tables are the push's own. Such a table:
  *
- * A table is the push's own if it carries the push's id, which a table created by another does not,
- * has not been truncated by another since, and has no family of another's. Its regions show a
- * truncation; once splits have replaced them all, its cells do.
+ * - carries the push's id, which a table that another client created does not;
+ * - has no family that another client added;
+ * - has not been truncated by another client. Its regions show a truncation. Once splits have
+ *   replaced them all, its cells do.
  */
 import type { Work } from '../common/index.ts';
 import type { ClusterConnection, RawCell } from '../../client/index.ts';

@@ -1,6 +1,7 @@
 /**
- * Runs a task for a command in another process. A folder of backups that stops responding must not
- * take this process's threads for files, nor keep its store from closing.
+ * Runs a task for a command in another process. If a backup's folder hangs, as a dead network mount
+ * does, the task must neither use up this process's file I/O threads nor keep its store from
+ * closing.
  */
 import type { EmbeddedConnection } from '../../core/engine/index.ts';
 import { overriding } from '../../io/index.ts';

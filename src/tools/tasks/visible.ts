@@ -1,4 +1,7 @@
-/** Checks that the caller sees a copy that a folder's holder has written, which may have other mounts. */
+/**
+ * A command may have the folder's holder write a backup, export or fork for it. The holder may have
+ * other mounts, such as a private /tmp. This file checks that the command sees the output.
+ */
 import { IoException, isBucketUrl } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { DataLayout, EXPORT_MANIFEST } from '../../storage/manifest/index.ts';

@@ -1,11 +1,13 @@
 /**
- * The lease of a target: who may extend its line of backups, and where that line ends.
+ * The lease file of a backup target. During a deploy, two stores may back up to the same target.
+ * The lease names the one that may add backups, and the last backup that it has added. The sequence
+ * of those backups is the target's *line*, which a new store restores.
  *
  *     DEST/.lease    sealed JSON: format "cellar-lease", version 1, `LeaseState`, random digits
  *
- * It changes only by conditional writes. A backup is announced in `pending` before it is published,
- * and is restorable once it has left that list. A newcomer moves the list to `fenced`, so whatever a
- * paused holder still publishes is never listed.
+ * The file changes only by conditional writes. A backup is announced in `pending` before it is
+ * published, and is restorable once it has left that list. A new holder moves the list to `fenced`,
+ * so a backup that a paused holder publishes afterwards is never listed.
  */
 import { CorruptionException, IoException, Mutex } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';

@@ -1,6 +1,8 @@
 /**
- * A mark shows that the store of a timeline is alive. Each mark differs from all earlier ones, and
- * only their equality counts, so the clocks of two machines need not agree.
+ * A running store regularly writes a *mark* into its backup target. A store that was restored or
+ * copied from it can thus see whether the original still runs (timelines.ts). Each mark differs
+ * from all earlier ones, and only their equality counts, so the clocks of two machines need not
+ * agree.
  *
  *     DEST/.seen-<timeline>      a time, for people, and random digits
  *     setting backup.mark.KEY    `OwnMark` in JSON, for the target with this key
@@ -50,8 +52,8 @@ export async function readMark(env: Env, dest: string, timeline: string): Promis
 }
 
 /**
- * Returns the timeline whose current mark this data folder wrote, or null. A copy that runs before
- * its original has the same marks, so only its path gives it away.
+ * Returns the timeline whose current mark this data folder wrote, or null. A copy of the folder has
+ * the same marks until the original runs again, so the path is compared too.
  */
 export function findHeldTimeline(
   { manifest }: StoreParts,

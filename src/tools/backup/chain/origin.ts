@@ -1,4 +1,4 @@
-/** Relates a store to the one that came before it. */
+/** The manifest settings that record from which store or backup a store was restored or forked. */
 import { plainOf, richOf } from '../../../base/codec/index.ts';
 import { shellWord } from '../../../io/index.ts';
 import { put, settingsUnder } from '../../../storage/manifest/index.ts';

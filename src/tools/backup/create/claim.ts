@@ -1,6 +1,7 @@
 /**
- * A data folder's part in the lease of its target (chain/lease_note.ts). A folder with a claim is on
- * the target's line: each of its backups, also one by hand, is announced and confirmed in the lease.
+ * A *claim* is a data folder's own record that it continues the backups which a target's lease
+ * names (chain/lease_note.ts). A folder with a claim announces and confirms each of its backups in
+ * the lease, also a manual one. The folder is *overtaken* once another store has taken that lease.
  *
  *     setting                value, for the target with this key
  *     backup.claim.KEY       `Claim` in JSON

@@ -1,4 +1,7 @@
-/** The retention of a schedule, so that `keep` holds both ways. It does no I/O. */
+/**
+ * Decides which chains a schedule prunes. The store must stay restorable as far back as `keep`, and
+ * older chains must go, because they hold deleted data. It does no I/O.
+ */
 import { shellWord } from '../../../io/index.ts';
 import { physicalMsOf } from '../../../storage/tso/index.ts';
 import { firstTso } from '../chain/chains.ts';
@@ -28,7 +31,8 @@ export function retainByExpiry({ set, damage, marks }: Facts, rule: Expiry): Ret
   const isSound = (chain: Chain): boolean =>
     chain[0]!.kind === 'full' && !chain[0]!.linked && !chain.some(({ id }) => damage.has(id));
   const judge: Retention['judge'] = (chain, newer, spare) => {
-    // A staging copy passes for a successor at first, and must not impose its shorter `keep`.
+    // A staging copy looks like a successor at first. Its shorter `keep` must not prune the
+    // original's chains.
     const isInherited = timelineOf(chain[0]!) !== rule.timeline;
     const keepMs = Math.max(rule.keepMs, isInherited ? (chain.at(-1)!.keepMs ?? 0) : 0);
     const isOld = (tso: bigint): boolean => physicalMsOf(tso) < rule.nowMs - keepMs;

@@ -1,4 +1,7 @@
-/** Removes backups under the storage's lock: at once for an operator, and late for a schedule. */
+/**
+ * Removes backups under the storage's lock. An operator's removal deletes them at once. A schedule
+ * only retires them, and deletes their files after a grace period (chain/retired.ts).
+ */
 import { DiskFullException } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { BACKUP_ID } from '../../../storage/manifest/index.ts';

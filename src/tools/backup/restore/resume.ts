@@ -1,4 +1,7 @@
-/** Restores the end of a lease's line into a new store, which then continues that chain. */
+/**
+ * Restores the last backup that a target's lease names (chain/lease_note.ts) into a new store. That
+ * store then continues the same chain, without a new full backup.
+ */
 import { packBackupDetail, warnOwner } from '../../../core/engine/index.ts';
 import type { BackupHost, Logger } from '../../../core/engine/index.ts';
 import type { Env } from '../../../io/index.ts';

@@ -1,9 +1,13 @@
-/** Keeps a store from acknowledging writes that no start would restore. Its lease operates it. */
+/**
+ * Refuses writes once another store has taken the backup lease (lease.ts). They could not be backed
+ * up, so the next restore would lose them. While the store is asking the target whether it still
+ * has the lease, writes wait briefly for the response.
+ */
 import type { WriteFence } from '../../../core/engine/index.ts';
 import { within } from '../../../io/index.ts';
 import type { Timers } from '../../../io/index.ts';
 
-/** An outage of the target must not become one of the store. */
+/** The longest wait of a write for the target, so that its outage does not stop the store. */
 const ANSWER_WAIT_MS = 3000;
 
 export class Fence implements WriteFence {

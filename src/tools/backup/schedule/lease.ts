@@ -2,9 +2,10 @@
  * Takes, renews and releases the lease of a target (chain/lease_note.ts). A lease has ended if it
  * has not changed for its duration while this process watched it, so no common clock is needed.
  *
- * A lease is `taking` while a write of this run's token may have arrived. It is renewed only while it
- * is `held`, and is never taken again once it was replaced or released. A store that takes it records
- * the token before the target does, so that its next run recognizes the lease as its own.
+ * Each run of the program identifies itself by a random token. The lease is `taking` while a write
+ * of that token may have reached the target. It is renewed only while it is `held`, and is never
+ * taken again once it was replaced or released. The store saves the token before it writes it to
+ * the target, so that it recognizes the lease as its own after a restart.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { StoreParts, Logger } from '../../../core/engine/index.ts';

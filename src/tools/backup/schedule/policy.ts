@@ -1,4 +1,7 @@
-/** What a schedule decides, as pure functions of the store's records of its backups. */
+/**
+ * A schedule's rules, as pure functions of the store's records of its backups: which form a chain,
+ * which are merged, and when a new chain begins.
+ */
 import { backupDetail } from '../../../core/engine/index.ts';
 import type { BackupRecord } from '../../../storage/manifest/index.ts';
 import { closingId } from '../chain/chains.ts';

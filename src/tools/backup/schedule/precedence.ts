@@ -1,6 +1,7 @@
 /**
- * Leaves the link and the processor to a running backup. Housekeeping pauses meanwhile, but then
- * works for as long as it has paused, or it would never end in a store that syncs all the time.
+ * Pauses a schedule's housekeeping while a backup runs, so that the backup gets the network and the
+ * CPU. After a pause, housekeeping may work for as long as it has paused. It would otherwise never
+ * finish in a store that takes backups all the time.
  */
 import type { Env } from '../../../io/index.ts';
 

@@ -1,6 +1,6 @@
 /**
- * What a store knows of the folder that its schedule writes to. All of it is in the manifest, so it
- * is known at an open without the folder.
+ * The store's record of the folder that its schedule writes to. It is in the manifest, so an open
+ * has it even if that folder cannot be reached.
  *
  *     setting                value, in JSON
  *     backup.target.<path>   `Remembered`

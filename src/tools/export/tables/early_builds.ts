@@ -1,6 +1,7 @@
 /**
- * An export has no index entries, so a table that is created from it has unbuilt indexes. If their
- * builds begin while it is empty, the staged rows bring all entries, and nothing is read again.
+ * Builds the indexes of an imported table during the import. An export has no index entries, so a
+ * table that is created from it has unbuilt indexes. If their builds begin while it is empty, the
+ * import writes all entries with its rows, and the table need not be read again.
  */
 import { readIndexes } from '../../../base/model/index.ts';
 import { beginBuilds } from '../../../records/index.ts';

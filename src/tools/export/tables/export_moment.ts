@@ -1,5 +1,5 @@
 /**
- * What makes the scans of an export consistent with each other. Cellar reads all regions as of one
+ * Makes the scans of an export consistent with each other. Cellar reads all regions as of one
  * pinned TSO. Apache HBase has no such read point, so there, as with its own Export, the scans
  * share a time range whose end is fixed before the first one starts.
  */

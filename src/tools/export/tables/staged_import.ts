@@ -1,6 +1,6 @@
 /**
- * Imports a table through `StagedRows`, as far as that goes. Ordinary writes take over from
- * the first row that is not committed, so it is they that report a bad cell, file or duplicate.
+ * The fast path of an import into an empty table, through `StagedRows`. If it has to stop, ordinary
+ * writes take over from the first uncommitted row. They report any bad cell, file or duplicate.
  */
 import type { Durability } from '../../../base/model/index.ts';
 import type { StagedRows } from '../../../core/engine/index.ts';
