@@ -1,11 +1,13 @@
 /**
- * What one process keeps of a store that another holds: tables, unflushed cells, open files and a
- * block cache. It outlasts the holder's installs, and each offer's `Secondary` reads a part of it.
- * Only the newest secondary replays. Unless the caller has set sizes of its own, cells and cache
- * count in the shares of its process (`process_memory.ts`).
+ * A replica is one process's cache of a store that another process holds: its tables, unflushed
+ * cells, open files and blocks. A `Secondary` reads through it, and ends with the holder's next
+ * flush or other install. The replica outlasts that, so the next secondary need not start afresh.
+ *
+ * Only the newest secondary replays the WAL. Unless the caller has set sizes of its own, the cells
+ * and the block cache count against the budgets of the process (`process_memory.ts`).
  */
 import { highOf, isLess, lowOf } from '../../../base/cell/index.ts';
-import { viewEnv } from '../../../io/index.ts';
+import { invariant, viewEnv } from '../../../io/index.ts';
 import type { Env, HeadReader } from '../../../io/index.ts';
 import { BlockCache } from '../../../storage/hfile/index.ts';
 import { DataLayout, Manifest } from '../../../storage/manifest/index.ts';
@@ -50,7 +52,10 @@ export class Replica implements PoolMember {
   /** The memory of the unflushed cells, when they were last measured. */
   heapBytes = 0;
   readonly #deps: ReplicaDependencies;
-  /** No path is below its root, so every write is refused. It has no size, so no engine joins a pool. */
+  /**
+   * A read-only view: it writes only below its root, and no path lies there. It has no
+   * `memoryBytes`, so the secondaries' engines do not join the memory pools of the process.
+   */
   readonly #env: Env;
   readonly #layout: DataLayout;
   readonly #files: StoreFiles;
@@ -61,6 +66,8 @@ export class Replica implements PoolMember {
   readonly #leaveCachePool: (() => void) | undefined;
   /** The newest offer's tables. Null once it is closed. */
   #catalog: OfferedCatalog | null = null;
+  /** The newest offer's secondary, which alone may replay. */
+  #newest: Secondary | null = null;
   /** The catalogs in use, each with the number of its users: its secondary, and the replica. */
   readonly #users = new Map<OfferedCatalog, number>();
   #logSegmentBytes = 0;
@@ -112,6 +119,7 @@ export class Replica implements PoolMember {
    * so. Throws if the offer cannot be decoded, and must then be closed.
    */
   async follow(offer: Offer, head: HeadReader): Promise<Secondary> {
+    invariant(this.#newest?.isObsolete ?? true, 'only the newest secondary replays');
     const earlier = this.#catalog;
     const { catalog, lacksAfter } = this.#tables.next(offer, earlier);
     this.#users.set(catalog, 2);
@@ -134,7 +142,8 @@ export class Replica implements PoolMember {
       const engine = await startInMemory({ ...store, logger: SILENT, hasFeed: false });
       // A read could otherwise start a compaction.
       await engine.background.stop();
-      return new Secondary({ replica: this, engine, offerId: offer.id, head, release });
+      this.#newest = new Secondary({ replica: this, engine, offerId: offer.id, head, release });
+      return this.#newest;
     } catch (error) {
       await release();
       throw error;

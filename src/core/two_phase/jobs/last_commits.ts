@@ -1,6 +1,10 @@
-/** Selects the commits that a job's last checkpoint may name, which outlive their labels. */
+/**
+ * A Flink job that resumes from an old checkpoint commits the transactions in it again, and must
+ * learn that they are committed. So the records of each subtask's last commits are kept after their
+ * labels have expired. This file selects those records.
+ */
 import type { LedgerRecord } from '../ledger.ts';
-import { parseWriter } from './run.ts';
+import { parseWriter } from './job_sink.ts';
 
 /** Bounds the status table if each job has a new prefix. */
 const KEPT_MAX = 100_000;
@@ -30,6 +34,6 @@ function subtaskOf(record: LedgerRecord): string | null {
   // ExactlyOnceWriter has the labels of a sink, in any namespace.
   const writer = parseWriter({ ...record, namespace: 'default' });
   if (writer === null) return null;
-  const sink = writer.run?.split(':')[1];
+  const sink = writer.jobSink?.split(':')[1];
   return JSON.stringify([namespace, tables, writer.prefix, sink, writer.subtask]);
 }
