@@ -32,14 +32,18 @@ export async function contents(db, { declaration, hasTs }, nowMs) {
   return found;
 }
 
-/** Returns a machine with the file and its table, whose clock starts at `nowMs` and can be advanced. */
+/**
+ * Returns a machine with the file and its table, whose clock starts at `nowMs` and can be advanced.
+ * Each reading of the clock gains a millisecond. A record that expires whole gets no delete marker if
+ * it is rewritten within one, so the cells of a repeated key would depend on the machine's speed.
+ */
 export async function prepare(file, nowMs, options = {}) {
   const cli = new ToolCli(options);
   const { clock } = cli.env;
   let skewMs = nowMs - clock.nowMs();
   cli.env = {
     ...cli.env,
-    clock: { nowMs: () => clock.nowMs() + skewMs, monotonicMs: () => clock.monotonicMs() },
+    clock: { nowMs: () => clock.nowMs() + skewMs++, monotonicMs: () => clock.monotonicMs() },
   };
   await cli.withStore(async (db) => file.declaration && declareTable(db, file.declaration));
   await cli.writeFile('in.csv', file.content);

@@ -6,7 +6,7 @@ import { seeds } from '../../support/rounds.ts';
 import { HOUR, randomFile } from './files.ts';
 import { contents, load, prepare } from './loads.ts';
 
-/** Returns the gaps and the puts of the feed, each with its row and column, in the order of the rows. */
+/** Returns the gaps and the cells of the feed, each with its row and column, in the order of the rows. */
 async function readFeed(db, from) {
   const events = [];
   for await (const change of db.changes({ from, tables: ['t'], follow: false })) {
