@@ -36,6 +36,7 @@ export interface WatchSource {
   status(): StoreStatus | Promise<StoreStatus>;
   /**
    * Yields the keys of rows that were written, once that is visible, or in which a cell has expired.
+   * A row that a flush or compaction has changed counts as written.
    * The first batch, which may be empty, says that the feed is open. It ends as soon as it may have
    * missed a change. The call itself throws if the connection is closed, or is one to Apache HBase.
    */

@@ -33,6 +33,7 @@ import type { Reads } from '../read/reads.ts';
 import { isDiskFull, withReserve } from '../state/reserve.ts';
 import type { StoreFiles } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
+import type { Watches } from '../watch/watches.ts';
 
 const FLUSHES_MAX = 2;
 /** HBase: hbase.server.compactchecker.interval is 10 s. */
@@ -74,6 +75,7 @@ export interface BackgroundDependencies {
   readonly lateSyncs: LateSyncs;
   readonly confirmedClock: ConfirmedClock;
   readonly oracle: Oracle;
+  readonly watches: Pick<Watches, 'of'>;
 }
 
 export class Background {
@@ -96,7 +98,7 @@ export class Background {
     this.#deps = deps;
     const { env, queue, readPoint, files, logger, reads, settings, log } = deps;
     const { installer, lateSyncs, confirmedClock } = deps;
-    const { layout, manifest, oracle, archive, pins, past } = deps;
+    const { layout, manifest, oracle, archive, pins, past, watches } = deps;
     this.compactor = new Compactor({
       env,
       layout,
@@ -113,6 +115,8 @@ export class Background {
       archive,
       pins,
       past,
+      reads,
+      watches,
       rules: rulesOf(settings),
       giveUpHistory: (table) => this.history.giveUpFiles(table),
       compacted: (table, region) => {
@@ -130,6 +134,9 @@ export class Background {
       lateSyncs,
       manifest,
       archive,
+      past,
+      reads,
+      watches,
       logger,
       nowMs: () =>
         this.#automaticFlushes > 0 || confirmedClock.isUnattended

@@ -10,6 +10,8 @@ import type { Control } from '../../../storage/wal/index.ts';
 import type { FilePlace, StoreFiles } from '../state/store_files.ts';
 import { recordDrops } from './drop_log.ts';
 import type { DropLogDependencies } from './drop_log.ts';
+import { reportDrops } from './dropped_rows.ts';
+import type { DroppedRowsDependencies } from './dropped_rows.ts';
 import { STALE } from './installer.ts';
 import type { Installer } from './installer.ts';
 import { markUnsynced } from './late_sync.ts';
@@ -51,7 +53,7 @@ export interface HistoryWaiver {
  */
 type FurtherEdits = (written: readonly FileRecord[]) => readonly Edit[];
 
-export interface FileSwitchDependencies extends DropLogDependencies {
+export interface FileSwitchDependencies extends DropLogDependencies, DroppedRowsDependencies {
   readonly installer: Installer;
   readonly files: StoreFiles;
   readonly lateSyncs: LateSyncs;
@@ -121,8 +123,9 @@ function planSwitch(
       flush === null ? [] : [{ region, familyId: family.id, ...flush }],
     ),
     installed: () => {
-      switches.forEach(({ place, flush, isSynced }, i) => {
+      switches.forEach(({ place, output, flush, isSynced }, i) => {
         if (flush !== null && !isSynced) lateSyncs.begin(place, written[i]!, flush.flushedTso);
+        if (output.cellsRead > (output.file?.cellCount ?? 0)) reportDrops(deps, place, tso);
       });
     },
   };

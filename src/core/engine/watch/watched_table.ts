@@ -7,6 +7,8 @@ import type { Logger } from '../logger.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import type { FamilyState } from '../state/table_state.ts';
 import { KeyLists, LIST_KEYS } from './key_lists.ts';
+import { RewriteChecks } from './rewrite_checks.ts';
+import type { Rewrite } from './rewrite_checks.ts';
 import type { Watch } from './watch.ts';
 import type { WatchMemory } from './watch_memory.ts';
 
@@ -32,7 +34,7 @@ export interface DeliveryDependencies {
   readonly logger: Logger;
   readonly readPoint: Pick<ReadPoint, 'whenAllApplied'>;
   readonly memory: WatchMemory;
-  /** Has the deliveries that are running. They never reject. */
+  /** Has the deliveries and checks that are running. They never reject. */
   readonly running: Set<Promise<void>>;
 }
 
@@ -43,11 +45,21 @@ export class WatchedTable {
   /** The writes that await their delivery: first `#earlier`, then `#keys`. */
   readonly #earlier: (string[] | WrittenFile)[] = [];
   readonly #keys: string[] = [];
+  readonly #checks: RewriteChecks;
   #isDelivering = false;
 
   constructor(deps: DeliveryDependencies) {
     this.#deps = deps;
     this.lists = new KeyLists(deps.memory);
+    this.#checks = new RewriteChecks({
+      ...deps,
+      watches: this.watches,
+      onChanged: (row) => {
+        this.#keys.push(mapKeyOf(row));
+        this.#deliverSoon();
+      },
+      reset: () => this.reset(),
+    });
   }
 
   /** Notes the rows of a mutation, in the step of its commit. */
@@ -65,9 +77,20 @@ export class WatchedTable {
     this.#deliverSoon();
   }
 
+  /** Notes a rewrite, in the step of its install. The rows that it has changed count as written. */
+  rewrote(rewrite: Rewrite): void {
+    const { firstRow, lastRow } = rewrite.file.info;
+    if (this.#overlaps(firstRow!, lastRow!)) this.#checks.add(rewrite);
+  }
+
   /** Resets every watch. */
   reset(): void {
     for (const watch of this.watches.all()) watch.reset();
+  }
+
+  #overlaps(firstRow: Uint8Array, lastRow: Uint8Array): boolean {
+    const [first, last] = [mapKeyOf(firstRow), mapKeyOf(lastRow)];
+    return this.watches.all().some(({ start, stop }) => start <= last && first < stop);
   }
 
   #collect(keys: string[], buf: Uint8Array, at: number, length: number): void {
@@ -117,8 +140,7 @@ export class WatchedTable {
   }
 
   async #deliverFile(file: WrittenFile): Promise<void> {
-    const [first, last] = [mapKeyOf(file.firstRow), mapKeyOf(file.lastRow)];
-    if (!this.watches.all().some(({ start, stop }) => start <= last && first < stop)) return;
+    if (!this.#overlaps(file.firstRow, file.lastRow)) return;
     const keys: string[] = [];
     let cells = 0;
     await file.read((row) => {

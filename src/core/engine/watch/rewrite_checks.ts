@@ -1,0 +1,95 @@
+/**
+ * Searches the cells that a table's flushes and compactions have dropped for watched rows that have
+ * changed. It runs beside the deliveries, so that a large rewrite delays the keys of no write.
+ */
+import { KeptKey, forEachCell } from '../../../base/cell/index.ts';
+import type { RangeIndex } from '../../../base/cell/index.ts';
+import { nextTurn } from '../../../io/index.ts';
+import type { Env } from '../../../io/index.ts';
+import type { StoreFile } from '../../../storage/region/index.ts';
+import type { Logger } from '../logger.ts';
+import type { Watch } from './watch.ts';
+
+/** The cells that are skipped before the event loop may take a turn. */
+const STEP_CELLS = 2048;
+/** Each rewrite that awaits its check keeps a file on disk. With more, the watches are reset. */
+const PENDING_MAX = 1024;
+
+/** A flush or compaction that has dropped cells. */
+export interface Rewrite {
+  /** Has the dropped cells. */
+  readonly file: StoreFile;
+  /** Returns false once the history is deleted. `hasChanged` may then have missed a change. */
+  hasHistory(): boolean;
+  /** Returns whether the install has changed what a read of the row returns. Throws as a get does. */
+  hasChanged(row: Uint8Array): Promise<boolean>;
+}
+
+interface CheckDependencies {
+  readonly env: Pick<Env, 'timers'>;
+  readonly logger: Logger;
+  readonly running: Set<Promise<void>>;
+  readonly watches: RangeIndex<Watch>;
+  readonly onChanged: (row: Uint8Array) => void;
+  readonly reset: () => void;
+}
+
+export class RewriteChecks {
+  readonly #deps: CheckDependencies;
+  /** The first one is being checked. */
+  readonly #pending: Rewrite[] = [];
+
+  constructor(deps: CheckDependencies) {
+    this.#deps = deps;
+  }
+
+  add(rewrite: Rewrite): void {
+    const { running, reset } = this.#deps;
+    if (this.#pending.length === PENDING_MAX) return reset();
+    rewrite.file.hold();
+    if (this.#pending.push(rewrite) > 1) return;
+    const checks = this.#checkAll().then(() => void running.delete(checks));
+    running.add(checks);
+  }
+
+  async #checkAll(): Promise<void> {
+    const { env, logger, reset } = this.#deps;
+    await nextTurn(env.timers);
+    for (let rewrite; (rewrite = this.#pending[0]) !== undefined; this.#pending.shift()) {
+      try {
+        await this.#check(rewrite);
+      } catch (error) {
+        if (this.#mayContinue(rewrite))
+          logger.warn({ err: error }, 'failed to read the rows of a rewrite: resetting watches');
+        reset();
+      } finally {
+        rewrite.file.released();
+      }
+    }
+  }
+
+  #mayContinue(rewrite: Rewrite): boolean {
+    return this.#deps.watches.size > 0 && rewrite.hasHistory();
+  }
+
+  /** Throws if a read fails, the history is deleted or no watch is left. */
+  async #check(rewrite: Rewrite): Promise<void> {
+    const { env, watches, onChanged } = this.#deps;
+    const step = async (row: Uint8Array | null): Promise<void> => {
+      if (row !== null && (await rewrite.hasChanged(row))) onChanged(row);
+      await env.timers.overdueTurn?.();
+      if (!this.#mayContinue(rewrite)) throw new Error('the watches or the history have ended');
+    };
+    await step(null);
+    const source = rewrite.file.cursor({ cacheBlocks: false, sequential: true });
+    const last = new KeptKey();
+    let skipped = 0;
+    await forEachCell(source, (cell) => {
+      const { block, rowAt, rowLength } = cell;
+      if (last.hasRowOf(cell) || !watches.covers(block, rowAt, rowLength))
+        return ++skipped % STEP_CELLS === 0 ? step(null) : null;
+      last.set(cell);
+      return step(block.subarray(rowAt, rowAt + rowLength));
+    }).finally(() => source.close());
+  }
+}
