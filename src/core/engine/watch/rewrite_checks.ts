@@ -10,7 +10,7 @@ import type { StoreFile } from '../../../storage/region/index.ts';
 import type { Logger } from '../logger.ts';
 import type { Watch } from './watch.ts';
 
-/** The cells that are skipped before the event loop may take a turn. */
+/** The cells that are skipped between two yields to the event loop. */
 const STEP_CELLS = 2048;
 /** Each rewrite that awaits its check keeps a file on disk. With more, the watches are reset. */
 const PENDING_MAX = 1024;
@@ -77,7 +77,7 @@ export class RewriteChecks {
     const { env, watches, onChanged } = this.#deps;
     const step = async (row: Uint8Array | null): Promise<void> => {
       if (row !== null && (await rewrite.hasChanged(row))) onChanged(row);
-      await env.timers.overdueTurn?.();
+      await env.timers.overdueYield?.();
       if (!this.#mayContinue(rewrite)) throw new Error('the watches or the history have ended');
     };
     await step(null);
