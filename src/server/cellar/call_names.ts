@@ -1,7 +1,7 @@
 /** Names the calls of `connect()` for the request metrics and the slow log. */
 import type { RpcAnswer } from '../rpc/service.ts';
 import { METHODS, methodNames } from './methods.ts';
-import type { ClientSession } from './session.ts';
+import type { SessionResources } from './session_resources.ts';
 
 const LONG_POLLS = methodNames('feedNext feedWait taskNext');
 /** The methods whose first or second argument is a table's name or descriptor. */
@@ -21,25 +21,26 @@ const memberOf = (value: unknown, name: string | number): unknown =>
   (value as Record<string, unknown> | null | undefined)?.[name];
 
 /** Returns the names of a call that has not run yet. Its arguments may be invalid. */
-export function nameCall(session: ClientSession, call: Call): Partial<RpcAnswer> {
+export function nameCall(resources: SessionResources, call: Call): Partial<RpcAnswer> {
   const { method, args } = call;
   if (LONG_POLLS.has(method)) return { operation: null };
   const operation = METHODS.has(method) ? (method as string) : 'unknown';
-  const table = call.table ?? findTable(session, call);
+  const table = call.table ?? findTable(resources, call);
   if (typeof table !== 'string') return { operation };
   const inner = method === 'transactCall' ? args[3] : null;
   return typeof inner === 'string' ? { operation, table, inner } : { operation, table };
 }
 
-function findTable(session: ClientSession, { method, args }: Call): unknown {
+function findTable(resources: SessionResources, { method, args }: Call): unknown {
   const [first, second, third] = args;
   if (method === 'transactBegin') return first ?? memberOf(memberOf(args[4], 0), 1);
   if (TABLE_FIRST.has(method)) return memberOf(first, 'name') ?? first;
   if (TABLE_SECOND.has(method)) return second;
-  if (method === 'transactCall') return third ?? session.tableOf(first);
+  if (method === 'transactCall') return third ?? resources.tableOf(first);
   // A list of operations is named by its first.
-  if (method === 'transactCalls') return memberOf(memberOf(second, 0), 1) ?? session.tableOf(first);
+  if (method === 'transactCalls')
+    return memberOf(memberOf(second, 0), 1) ?? resources.tableOf(first);
   // A commit over several tables is named by its first write.
-  if (method === 'transactEnd') return session.tableOf(first) ?? memberOf(memberOf(second, 0), 0);
-  return session.tableOf(first);
+  if (method === 'transactEnd') return resources.tableOf(first) ?? memberOf(memberOf(second, 0), 0);
+  return resources.tableOf(first);
 }

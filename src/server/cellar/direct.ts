@@ -9,7 +9,7 @@ import { toError } from '../../io/index.ts';
 import { dispatch } from './dispatch.ts';
 import { OWN_TABLE, callMethod } from './methods.ts';
 import { ClientSession, createResources } from './session.ts';
-import type { SessionDependencies } from './session.ts';
+import type { SessionDependencies } from './session_resources.ts';
 import { callWrites } from './writes.ts';
 
 /** `checkRead` throws for a read that could not be sent to another holder. */

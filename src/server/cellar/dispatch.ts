@@ -3,8 +3,10 @@ import type { StoreConnection } from '../../embedded/index.ts';
 import { IllegalArgumentException, requireText, shown } from '../../base/model/index.ts';
 import type { Bytes, ReadOptions, ScanOptions, TransactionName } from '../../base/model/index.ts';
 import { AccessDeniedException } from '../errors.ts';
-import { ADMIN, CONNECTION, GROUPS, SESSION, TRANSACTIONS, XA, callMethod } from './methods.ts';
-import type { ClientSession, SessionDependencies } from './session.ts';
+import { ADMIN, CONNECTION, TRANSACTIONS, XA, callMethod } from './methods.ts';
+import { FEEDS, GROUPS, PINS, SCANS, SESSION, TASKS, TRANSACTS } from './methods.ts';
+import type { ClientSession } from './session.ts';
+import type { SessionDependencies } from './session_resources.ts';
 
 /**
  * Returns the result of a call on anything but a table. Throws what the method throws, and
@@ -20,6 +22,11 @@ export function dispatch(
   const { connection } = deps;
   switch (kind) {
     case 'session':
+      if (TRANSACTS.has(method)) return callMethod(session.transacts, TRANSACTS, method, args);
+      if (SCANS.has(method)) return callMethod(session.scans, SCANS, method, args);
+      if (PINS.has(method)) return callMethod(session.pins, PINS, method, args);
+      if (FEEDS.has(method)) return callMethod(session.feeds, FEEDS, method, args);
+      if (TASKS.has(method)) return callMethod(session.tasks, TASKS, method, args);
       if (GROUPS.has(method)) return callMethod(session.groups, GROUPS, method, args);
       return callMethod(session, SESSION, method, args);
     case 'admin':

@@ -24,19 +24,24 @@ export const ADMIN: ReadonlySet<unknown> = new Set(
 );
 export const TRANSACTIONS: ReadonlySet<unknown> = new Set(Object.keys(TRANSACTIONS_CHECKS));
 export const XA: ReadonlySet<unknown> = new Set(Object.keys(XA_CHECKS));
-export const SESSION: ReadonlySet<unknown> = methodNames(`scanOpen scanNext pin openPin feedOpen
-  feedNext transactBegin transactCall transactEnd taskOpen taskNext release
-  transactCalls transactWait tableShapes feedWait watchOpen cancel surveyExport commitRecords
-  leaseExport secondaryOffer hello`);
+export const SESSION: ReadonlySet<unknown> = methodNames(
+  'hello release cancel tableShapes commitRecords secondaryOffer',
+);
+export const SCANS: ReadonlySet<unknown> = methodNames('scanOpen scanNext');
+export const PINS: ReadonlySet<unknown> = methodNames('pin openPin surveyExport leaseExport');
+export const FEEDS: ReadonlySet<unknown> = methodNames('feedOpen watchOpen feedNext feedWait');
+export const TASKS: ReadonlySet<unknown> = methodNames('taskOpen taskNext');
+export const TRANSACTS: ReadonlySet<unknown> = methodNames(
+  'transactBegin transactCall transactCalls transactEnd transactWait',
+);
 export const GROUPS: ReadonlySet<unknown> = methodNames(
   'transactGroup transactOutcome transactRead',
 );
 
 /** The names of all methods. */
 export const METHODS: ReadonlySet<unknown> = new Set([
-  ...[CONNECTION, ADMIN, TRANSACTIONS, XA, SESSION, GROUPS, OWN_TABLE].flatMap((names) => [
-    ...names,
-  ]),
+  ...[CONNECTION, ADMIN, TRANSACTIONS, XA, OWN_TABLE].flatMap((names) => [...names]),
+  ...[SESSION, SCANS, PINS, FEEDS, TASKS, TRANSACTS, GROUPS].flatMap((names) => [...names]),
   ...methodNames('serverId httpUrl scan'),
 ]);
 

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, connect, declareTable, orderedKey, required } from '../../../src/index.ts';
 import { Operation } from '../../../src/client/rpc/session.ts';
-import { ClientSession } from '../../../src/server/cellar/session.ts';
+import { SessionResources } from '../../../src/server/cellar/session_resources.ts';
 import { DrivenTransaction } from '../../../src/server/cellar/transact.ts';
 import { BACKENDS } from '../../support/backends.ts';
 import { proxiedServer } from '../../support/proxy.ts';
@@ -292,7 +292,7 @@ describe('work that starts before its begin is answered', () => {
 
   test('leaves no transaction behind if its begin times out', async () => {
     const { db, proxy } = await warmed();
-    using release = vi.spyOn(ClientSession.prototype, 'release');
+    using release = vi.spyOn(SessionResources.prototype, 'release');
     proxy.loseNextResponse(() => undefined);
     const read = db.withOptions({ timeoutMs: 300 }).transact((tx) => tx.table('t').get('n'));
     await expect(read).rejects.toMatchObject({ code: 'TimeoutException' });

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { IllegalArgumentException, connect, startServer } from '../../../src/index.ts';
 import { Operation } from '../../../src/client/rpc/session.ts';
-import { ClientSession } from '../../../src/server/cellar/session.ts';
+import { FeedCalls } from '../../../src/server/cellar/feed_calls.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
 import { WAYS, outcomeOf, reach } from '../../support/ways.ts';
 
@@ -14,7 +14,7 @@ const follow = (db, length, options) =>
   Array.from({ length }, () => db.changes({ follow: true, ...options }));
 
 function spyOnServer(method) {
-  const spy = vi.spyOn(ClientSession.prototype, method);
+  const spy = vi.spyOn(FeedCalls.prototype, method);
   onTestFinished(() => spy.mockRestore());
   return spy;
 }

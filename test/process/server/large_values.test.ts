@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect, open } from '../../../src/index.ts';
 import { Caller } from '../../../src/core/engine/index.ts';
 import { Pool, RequestMemory } from '../../../src/server/memory/request_memory.ts';
-import { ClientSession } from '../../../src/server/cellar/session.ts';
+import { FeedCalls } from '../../../src/server/cellar/feed_calls.ts';
 import { startServerWithin } from '../../../src/server/index.ts';
 import { start } from '../../support/processes.ts';
 import { send } from '../../unit/server/gateway/rest/support.ts';
@@ -251,7 +251,7 @@ test('a page of a remote feed ends by its bytes', async () => {
   vi.spyOn(store, 'changes').mockImplementation(async function* () {
     yield* changes;
   });
-  const pages = vi.spyOn(ClientSession.prototype, 'feedNext');
+  const pages = vi.spyOn(FeedCalls.prototype, 'feedNext');
   let count = 0;
   for await (const { kind } of db.changes({ from })) count += Number(kind === 'commit');
   expect(count).toBe(KEYS.length);

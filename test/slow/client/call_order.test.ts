@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { connect, pageFilter } from '../../../src/index.ts';
 import { durabilityWord } from '../../../src/base/mutation/index.ts';
-import { ClientSession } from '../../../src/server/cellar/session.ts';
+import { TransactCalls } from '../../../src/server/cellar/transact_calls.ts';
 import { CallRunner } from '../../../src/server/rpc/call_runner.ts';
 import { RemoteException } from '../../../src/server/rpc/exceptions.ts';
 import { ACTIONS_PER_TURN } from '../../../src/server/rpc/turns.ts';
@@ -97,7 +97,7 @@ test.each([
 test('the wait for a turn may outlast the time limit of a call', async () => {
   await using proxy = await proxiedServer();
   await using db = await connect(proxy.url, { timeoutMs: 1000 });
-  using polls = vi.spyOn(ClientSession.prototype, 'transactWait');
+  using polls = vi.spyOn(TransactCalls.prototype, 'transactWait');
   const add = (tx) => tx.table('t').increment('a', { 'f:n': 1 });
   // A turn with the longest lease.
   const { turns } = proxy.store.engine;
