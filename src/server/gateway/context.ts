@@ -1,6 +1,6 @@
 import type { Logger } from '../../core/engine/index.ts';
 import type { RequestMemory } from '../memory/index.ts';
-import type { GatewayLimits } from './index.ts';
+import type { GatewayLimits } from './limits.ts';
 import type { Env } from '../../io/index.ts';
 import type { PortableConnection } from '../../base/model/index.ts';
 import type { ApiAuth } from '../http/api/index.ts';

@@ -1,4 +1,8 @@
-/** HBase's Thrift and REST APIs, implemented over a connection. Their listeners are in `server`. */
+/**
+ * HBase's Thrift and REST APIs, in `thrift/` and `rest/`, over a connection to a store or a
+ * cluster. `gateways.ts` lists their listeners. This file exports the limits and the scanner leases
+ * that they share.
+ */
 export { GATEWAY_LIMITS, checkGatewayLimits, resolveGatewayLimits } from './limits.ts';
 export type { GatewayLimits } from './limits.ts';
 export {

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Hold } from '../../memory/index.ts';
-import { RestError } from './index.ts';
+import { RestError } from './exchange.ts';
 import { isGzip, readWholeBody } from '../../http/body_reader.ts';
 import type { BodySource } from '../../http/body_reader.ts';
 

@@ -1,5 +1,5 @@
-/** HBase's REST API over a portable connection. The HTTP listener is in `server/gateway`. */
-export { RestError, errorResponse } from './exchange.ts';
-export type { RestRequest, RestResponse } from './exchange.ts';
+/**
+ * HBase's REST API over any connection. `rest_server.ts` is the HTTP listener. `gateway.ts` runs a
+ * request without a socket.
+ */
 export { RestGateway } from './gateway.ts';
-export type { RestOutcome } from './gateway.ts';

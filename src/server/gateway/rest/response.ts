@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { constants, createGzip, gzipSync } from 'node:zlib';
 import type { Claim } from '../../memory/index.ts';
-import type { RestResponse } from './index.ts';
+import type { RestResponse } from './exchange.ts';
 import { yieldToLoop } from '../../../io/index.ts';
 import type { Timers } from '../../../io/index.ts';
 import { SLICE_BYTES, slicesOf } from '../../http/large_responses.ts';

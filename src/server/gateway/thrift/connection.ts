@@ -6,16 +6,19 @@ import type { Socket } from 'node:net';
 import { SMALL_REQUEST_BYTES } from '../../memory/index.ts';
 import type { Claim, Hold, Pool, ReadMemory } from '../../memory/index.ts';
 import type { ScannerLeases } from '../index.ts';
-import { Pace, RequestSplitter } from './index.ts';
-import { FORMAT_HEAD_SIZE } from '../../net/thrift_format.ts';
-import { PROTOCOLS, Session } from './index.ts';
-import { detectFormat } from '../../net/thrift_format.ts';
-import type { CallContext, OpenScan, Protocol } from './index.ts';
-import type { Response, ServiceName } from './index.ts';
+import { FORMAT_HEAD_SIZE, detectFormat } from '../../net/thrift_format.ts';
 import { exceptionOf } from '../../rpc/exceptions.ts';
 import { logIfTlsHello } from '../../net/tls.ts';
 import type { GatewayContext } from '../context.ts';
 import type { RunQueue } from '../run_queue.ts';
+import type { CallContext } from './method.ts';
+import type { OpenScan } from './open_scan.ts';
+import { Pace } from './pace.ts';
+import type { Protocol } from './protocols.ts';
+import { RequestSplitter } from './request_splitter.ts';
+import { Session } from './service.ts';
+import type { Response, ServiceName } from './service.ts';
+import { PROTOCOLS } from './wire_format.ts';
 
 export interface Shared {
   readonly service: ServiceName;

@@ -3,12 +3,13 @@ import type { Socket } from 'node:net';
 import { ReadMemory } from '../../memory/index.ts';
 import type { Pool } from '../../memory/index.ts';
 import { ScannerLeases } from '../index.ts';
-import type { OpenScan, ServiceName } from './index.ts';
 import type { Timer } from '../../../io/index.ts';
 import type { ProtocolServer } from '../../net/protocol_server.ts';
 import type { GatewayContext } from '../context.ts';
 import { RunQueue } from '../run_queue.ts';
 import { ThriftConnection } from './connection.ts';
+import type { OpenScan } from './open_scan.ts';
+import type { ServiceName } from './service.ts';
 
 const KEEP_ALIVE_MS = 60_000;
 const SWEEP_MS_MAX = 1000;
