@@ -1,5 +1,5 @@
 /**
- * How a command takes turns on a folder. A job gives way to a writer, which is a program or a command
+ * How commands share a folder. A job gives way to a writer, which is a program or a command
  * that writes. It waits for another job, and begins again when the folder changes hands.
  */
 import { ConnectionException } from '../../client/index.ts';
@@ -34,10 +34,10 @@ export const ATTEMPTS_MAX = 10;
 const LOST_HOLDER = /^(?:Connection|NoAnswer|OutcomeUnknown|StoreClosed|InterruptedIO)Exception$/;
 
 /** Work has failed because the folder changed hands. A job then begins again. */
-class TurnLost extends ConnectionException {}
+class FolderLost extends ConnectionException {}
 
 /** The job has given way to a command that writes. */
-class TurnYielded extends TurnLost {}
+class FolderYielded extends FolderLost {}
 
 /** Why a job begins again: it has given way to a command, or the folder has changed hands otherwise. */
 export type Restart = 'yielded' | 'lost';
@@ -47,7 +47,7 @@ export const takeAsWriter = <T>(open: () => Promise<T>): Promise<T> =>
   openAfterCommands(open, { isCommand: true });
 
 /** A command's use of a folder, while one process holds it. */
-export class Turn {
+export class FolderUse {
   readonly #ended = new AbortController();
   /** Aborted when a writer needs the folder, or when its holder has gone. */
   readonly ended: AbortSignal = this.#ended.signal;
@@ -60,15 +60,15 @@ export class Turn {
 
   /** Watches a folder that this command holds. It leaves a mark only while another process waits. */
   hold(env: Env, folder: string): void {
-    const look = async (): Promise<TurnLost | null> => {
+    const look = async (): Promise<FolderLost | null> => {
       const isNeeded = await isMarked(folder, 'program');
       if (isNeeded || (this.#hasAdvanced && (await isMarked(folder, 'command'))))
         await setMark(folder, 'progress');
       this.#hasAdvanced = false;
       if (!isNeeded) return null;
       return (await isMarkOfCommand(folder, 'program'))
-        ? new TurnYielded(`a command that writes needed ${folder}`)
-        : new TurnLost(`a program needed ${folder}`);
+        ? new FolderYielded(`a command that writes needed ${folder}`)
+        : new FolderLost(`a program needed ${folder}`);
     };
     // Marks are real files, which a simulation cannot wait for.
     if (!(env.fs instanceof RealFs)) return;
@@ -85,12 +85,14 @@ export class Turn {
     const term = await readTerm(folder).catch(() => null);
     this.#watching = this.#watch(env, async () => {
       const now = await readTerm(folder).catch(() => term);
-      return now !== null && now === term ? null : new TurnLost(`the holder of ${folder} has gone`);
+      return now !== null && now === term
+        ? null
+        : new FolderLost(`the holder of ${folder} has gone`);
     });
   }
 
-  /** `look` returns the reason to end the turn, or null. */
-  async #watch({ timers }: Env, look: () => Promise<TurnLost | null>): Promise<void> {
+  /** `look` returns the reason to end the use, or null. */
+  async #watch({ timers }: Env, look: () => Promise<FolderLost | null>): Promise<void> {
     while (!this.#isClosed) {
       await within(timers, WATCH_MS, new Promise<void>((wake) => (this.#wake = wake)), undefined);
       const reason = this.#isClosed ? null : await look();
@@ -100,7 +102,7 @@ export class Turn {
 
   /**
    * Returns the result of `work`, which polls the function that it is given. That notes progress,
-   * and stops the work at Ctrl-C or at the end of the turn. Only Ctrl-C throws InterruptedIOException.
+   * and stops the work at Ctrl-C or when `ended` is aborted. Only Ctrl-C throws InterruptedIOException.
    */
   async run<T>(
     isInterrupted: () => boolean,
@@ -114,7 +116,7 @@ export class Turn {
     } catch (error) {
       if (isInterrupted()) throw error;
       if (!this.ended.aborted) await this.#expectHolderToLeave(toError(error));
-      throw this.ended.aborted ? this.ended.reason : new TurnLost(toError(error).message);
+      throw this.ended.aborted ? this.ended.reason : new FolderLost(toError(error).message);
     }
   }
 
@@ -233,10 +235,10 @@ async function letWriterStart({ timers }: Env, folder: string): Promise<void> {
 }
 
 /**
- * Returns the result of the first attempt that does not throw TurnLost. An attempt must undo its
+ * Returns the result of the first attempt that does not throw FolderLost. An attempt must undo its
  * work when it fails. Throws its other errors, and FolderLockedException after the last attempt.
  */
-export async function inTurns<T>(
+export async function withRestarts<T>(
   env: Env,
   folder: string,
   attempt: (restart: Restart | null) => Promise<T>,
@@ -246,8 +248,8 @@ export async function inTurns<T>(
     try {
       return await attempt(restart);
     } catch (error) {
-      if (!(error instanceof TurnLost)) throw error;
-      restart = error instanceof TurnYielded ? 'yielded' : 'lost';
+      if (!(error instanceof FolderLost)) throw error;
+      restart = error instanceof FolderYielded ? 'yielded' : 'lost';
       // A deploy may run any number of commands.
       if (restart === 'lost' && ++count === ATTEMPTS_MAX) {
         throw new FolderLockedException(
