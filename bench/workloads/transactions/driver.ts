@@ -13,7 +13,7 @@ export const BOOKS_STORES: Readonly<Record<string, OpenBooks>> = { cellar, lmdb,
 
 const LOAD_ROWS = 500;
 /** Transactions that write nothing never wait, and would starve a store's background work. */
-const TRANSACTIONS_PER_TURN = 256;
+const TRANSACTIONS_PER_SLICE = 256;
 
 export class BooksDriver {
   readonly #store: BooksStore;
@@ -59,7 +59,7 @@ export class BooksDriver {
     await together(callers, async () => {
       do {
         if (await (this.#isLedger ? this.#enter() : this.#trade())) this.#commits++;
-        if (++count % TRANSACTIONS_PER_TURN === 0) await yieldToLoop();
+        if (++count % TRANSACTIONS_PER_SLICE === 0) await yieldToLoop();
       } while (performance.now() < end);
     });
     return count;

@@ -6,7 +6,7 @@ import type { OperationOutcome } from '../../base/model/index.ts';
 import { toSentOutcome } from '../../protocol/cellar/index.ts';
 import type { OperationReader, WritesResponse } from '../../protocol/cellar/index.ts';
 import type { ParkedWrites } from '../rpc/parked_calls.ts';
-import { ACTIONS_PER_TURN } from '../rpc/turns.ts';
+import { ACTIONS_PER_SLICE } from '../rpc/slices.ts';
 import { PART_WAIT_MS } from './batch_memory.ts';
 import type { BatchMemory } from './batch_memory.ts';
 import type { CallMemory } from './call_memory.ts';
@@ -65,12 +65,13 @@ export async function runBatchInParts(
     memory?.onWait(release);
     return outcomes;
   };
-  const first = reader.read(ACTIONS_PER_TURN);
+  const first = reader.read(ACTIONS_PER_SLICE);
   if (!reader.hasMore) {
-    const turn = batches.admit(first.length);
-    // This is the first reaction to `turn`, so the batch begins before the later calls do.
-    const result = turn === null ? runAdmitted(first) : turn.then(() => runAdmitted(first));
-    if (turn !== null) order.holdLaterCalls(turn);
+    const admission = batches.admit(first.length);
+    // This is the first reaction to `admission`, so the batch begins before the later calls do.
+    const result =
+      admission === null ? runAdmitted(first) : admission.then(() => runAdmitted(first));
+    if (admission !== null) order.holdLaterCalls(admission);
     return toResponse(reader, [await result]);
   }
   const running: Promise<OperationOutcome[]>[] = [];
@@ -78,7 +79,7 @@ export async function runBatchInParts(
     const parts = [first];
     while (reader.hasMore) {
       await yieldToLoop(timers);
-      parts.push(reader.read(ACTIONS_PER_TURN));
+      parts.push(reader.read(ACTIONS_PER_SLICE));
     }
     let parkedBefore = 0;
     for (const part of parts) {
@@ -91,8 +92,8 @@ export async function runBatchInParts(
         );
         await yieldToLoop(timers);
       }
-      const turn = batches.admit(part.length);
-      if (turn !== null) await turn;
+      const admission = batches.admit(part.length);
+      if (admission !== null) await admission;
       parkedBefore = parked.total;
       running.push(runAdmitted(part));
     }

@@ -54,7 +54,7 @@ export class CallLists {
       pool.add(unclaimedBytes - chargedBytes);
       chargedBytes = unclaimedBytes;
     }
-    // By the next turn, the connection counts the response.
+    // By the next iteration of the event loop, the connection counts the response.
     if (chargedBytes > 0) this.#timers.soon(() => pool.add(-chargedBytes));
     return outcomes;
   }

@@ -45,9 +45,9 @@ export class CallMemory implements ReadMeter {
   whenFits(): Promise<void> | null {
     if (this.#wait !== null || this.claimedBytes === 0) return this.#wait;
     const leftMs = this.#waitsUntilMs - this.#clock.monotonicMs();
-    const turn = leftMs <= 0 || this.#claim.reserve(this.#bytes, leftMs);
-    if (turn === true) return null;
-    this.#wait = turn.then((fits) => {
+    const reserved = leftMs <= 0 || this.#claim.reserve(this.#bytes, leftMs);
+    if (reserved === true) return null;
+    this.#wait = reserved.then((fits) => {
       this.#wait = null;
       if (!fits) this.#waitsUntilMs = -Infinity;
       // The claim now has the size that it waited for, and running reads may have added to it.

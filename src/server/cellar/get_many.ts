@@ -51,13 +51,13 @@ export async function getMany(
       );
     }
     if (results.push(...part) === rows.length) break;
-    const countInTurn = results.length % GETS_AT_ONCE_MAX;
+    const countInSlice = results.length % GETS_AT_ONCE_MAX;
     next.count = Math.min(
       Math.ceil((part.length * BYTES_AT_ONCE) / partBytes),
-      GETS_AT_ONCE_MAX - countInTurn,
+      GETS_AT_ONCE_MAX - countInSlice,
     );
     await memory.whenFits();
-    if (countInTurn === 0 || bytes > BYTES_AT_ONCE) await yieldToLoop(timers);
+    if (countInSlice === 0 || bytes > BYTES_AT_ONCE) await yieldToLoop(timers);
   }
   return results;
 }

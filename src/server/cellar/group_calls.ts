@@ -30,9 +30,9 @@ export class GroupCalls {
     checkSnapshot(tso, nowMs);
     requireArray(packed, 'The members of a group');
     check(packed.every(isBytes), 'members');
-    const turn = this.#memory.admit(packed.length);
+    const admission = this.#memory.admit(packed.length);
     try {
-      if (turn !== null) await turn;
+      if (admission !== null) await admission;
       return await this.#committer.commit({ offerId, tso, nowMs }, packed, takesTurn === true);
     } finally {
       this.#memory.release(packed.length);

@@ -1,12 +1,12 @@
-/** Decodes the requests of `connect()` and encodes its responses, long ones over several turns. */
+/** Decodes the requests of `connect()` and encodes its responses, long ones in several slices. */
 import { yieldToLoop } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { ValueReader, encodeInPieces, encodeListInSteps } from '../../protocol/cellar/index.ts';
-import { ACTIONS_PER_TURN } from '../rpc/turns.ts';
+import { ACTIONS_PER_SLICE } from '../rpc/slices.ts';
 
-/** Values that are decoded in one turn: about 10 ms. A small put has seven. */
-export const VALUES_PER_TURN = 32_768;
-/** Waiting requests up to this size share a turn, so that a pipelining client catches up. */
+/** Values that are decoded in one slice: about 10 ms. A small put has seven. */
+export const VALUES_PER_SLICE = 32_768;
+/** Waiting requests up to this size do not yield, so that a pipelining client catches up. */
 const SHORT_REQUEST_BYTES = 1024;
 
 /**
@@ -20,8 +20,8 @@ export function requestDecoder(
   // The arguments may outlive the call, and the socket reuses its buffer.
   const reader = new ValueReader(Buffer.from(param), ({ message }) => new Error(message));
   const isShort = param.length <= SHORT_REQUEST_BYTES;
-  const read = (needsTurn: boolean): unknown[] | Promise<unknown[]> =>
-    (needsTurn ? null : reader.read(VALUES_PER_TURN)) ??
+  const read = (mustYield: boolean): unknown[] | Promise<unknown[]> =>
+    (mustYield ? null : reader.read(VALUES_PER_SLICE)) ??
     yieldToLoop(timers).then(() => read(false));
   return (hasWaited) => read(hasWaited && !isShort);
 }
@@ -31,12 +31,12 @@ export function encodeResult(
   result: unknown,
   timers: Timers,
 ): Uint8Array[] | Promise<Uint8Array[]> {
-  const isLong = Array.isArray(result) && result.length > ACTIONS_PER_TURN;
+  const isLong = Array.isArray(result) && result.length > ACTIONS_PER_SLICE;
   return isLong ? encodeList(result, timers) : encodeInPieces([true, result]);
 }
 
 async function encodeList(list: readonly unknown[], timers: Timers): Promise<Uint8Array[]> {
-  const steps = encodeListInSteps([true], list, ACTIONS_PER_TURN);
+  const steps = encodeListInSteps([true], list, ACTIONS_PER_SLICE);
   for (;;) {
     await yieldToLoop(timers);
     const step = steps.next();

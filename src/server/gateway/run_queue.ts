@@ -42,8 +42,8 @@ export class RunQueue {
   }
 
   /**
-   * Returns null if the request may run at once, and otherwise a promise of its turn. A small request
-   * never waits, and one alone always runs. `leave` must follow, after that promise.
+   * Returns null if the request may run at once, and otherwise a promise of its admission. A small
+   * request never waits, and one alone always runs. `leave` must follow, after that promise.
    */
   enter(request: object, bytes: number): Promise<void> | null {
     if (bytes <= SMALL_REQUEST_BYTES) return null;

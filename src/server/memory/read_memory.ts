@@ -7,7 +7,7 @@
 import { invariant } from '../../io/index.ts';
 import type { Timer, Timers } from '../../io/index.ts';
 import { Result } from '../../base/model/index.ts';
-import { ReadTurns } from './read_turns.ts';
+import { ReadSlots } from './read_slots.ts';
 
 /** A wait ends when no older read has made progress for this long. */
 const STANDSTILL_MS = 5000;
@@ -40,7 +40,7 @@ interface Pool {
 interface Line {
   readonly pool: Pool;
   readonly timers: Timers;
-  readonly turns: ReadTurns;
+  readonly slots: ReadSlots;
   readonly share: number;
   readonly smallBytes: number;
   /** The large claims, the oldest first. */
@@ -55,9 +55,9 @@ export class ReadMemory {
 
   constructor(pool: Pool, timers: Timers, options: ReadMemoryOptions = {}) {
     const { share = 1, smallBytes = pool.smallBytes, isRemote = false } = options;
-    const turns = new ReadTurns(timers, isRemote ? Infinity : RUNNING_MAX);
+    const slots = new ReadSlots(timers, isRemote ? Infinity : RUNNING_MAX);
     const claims = new Set<Claim>();
-    this.#line = { pool, timers, turns, share, smallBytes, claims, bytes: 0, timer: null };
+    this.#line = { pool, timers, slots, share, smallBytes, claims, bytes: 0, timer: null };
   }
 
   /** The bytes of all claims. */
@@ -99,9 +99,9 @@ export class Claim {
     sizeOf: (value: T) => number,
     discard?: (value: T) => unknown,
   ): Promise<{ readonly value: T } | null> {
-    const { turns } = this.#line;
+    const { slots } = this.#line;
     // An async function keeps its variables while it waits, so the first result gets its own.
-    const first = await turns.run(async () => {
+    const first = await slots.run(async () => {
       const value = await read();
       const fits = this.reserve(sizeOf(value));
       if (fits === true) return { value };
@@ -110,7 +110,7 @@ export class Claim {
     });
     if (first.fits === undefined) return { value: first.value };
     if (!(await first.fits)) return null;
-    const value = await turns.run(read);
+    const value = await slots.run(read);
     this.set(sizeOf(value));
     return { value };
   }
@@ -126,7 +126,7 @@ export class Claim {
     this.#join();
     let timer: Timer | undefined;
     let outcome: boolean | undefined;
-    const turn = new Promise<boolean>((resolve) => {
+    const reserved = new Promise<boolean>((resolve) => {
       const end = (fits: boolean): void => {
         timer?.cancel();
         this.#wait = null;
@@ -137,7 +137,7 @@ export class Claim {
     Claim.#advance(line);
     if (outcome === undefined && timeoutMs !== Infinity)
       timer = line.timers.after(Math.ceil(timeoutMs), () => this.#wait?.end(false));
-    return outcome || turn;
+    return outcome || reserved;
   }
 
   /** Counts the bytes that the read holds now, whether or not they fit. */

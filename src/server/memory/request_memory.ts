@@ -37,7 +37,7 @@ interface Ceiling {
   readonly reserveBytes: number;
   /** What is left beside the reserves. Negative: the ceiling is exceeded. */
   sharedBytes: number;
-  /** The request that may exceed the ceiling. It never waits, so all others get their turn. */
+  /** The request that may exceed the ceiling. It never waits, so no other waits for ever. */
   overdraft: Hold | null;
   readonly waiting: Map<Hold, () => void>;
 }

@@ -9,7 +9,7 @@ import type { Timers } from '../../io/index.ts';
 
 /**
  * A running reader empties the kernel's buffer in a fraction of the shortest timer, so this many
- * retries come in the next turns of the event loop. They take about a millisecond in all.
+ * retries come in the next iterations of the event loop. They take about a millisecond in all.
  */
 const QUICK_RETRIES = 50;
 const RETRY_MS_MAX = 100;

@@ -2,10 +2,10 @@
  * Bounds the memory that the RPC connections of a server take together, by back-pressure.
  *
  * Requests: large and pipelined ones wait in line while `requestBytesMax` is unanswered, or the
- * current turn of the event loop has had `TURN_MS` of them. A connection that waits is not read, so
- * TCP slows its client. A small request on an idle connection is always read, so reads go on. If it
- * is a batch of many writes, these wait for `WaitingActions`. Writes that wait for the clock do not
- * count (`ParkedCalls`).
+ * current iteration of the event loop has spent `ITERATION_MS` on them. A connection that waits is
+ * not read, so TCP slows its client. A small request on an idle connection is always read, so reads
+ * go on. If it is a batch of many writes, these wait for `WaitingActions`. Writes that wait for the
+ * clock do not count (`ParkedCalls`).
  *
  * Buffers (parts of requests, and responses that were not taken): above `bufferBytesMax`, no call
  * begins for a client that has a response to take, and clients that make no progress are dropped.
@@ -20,8 +20,8 @@ import { WaitingActions } from './waiting_actions.ts';
 
 /** A connection, as the budget sees it. */
 export interface BudgetUser {
-  /** Resumes reading, because the connection's turn has come. */
-  takeTurn(): void;
+  /** Resumes reading, because the connection is next in line. */
+  leaveQueue(): void;
   /** Returns the bytes that wait for the client, and a number that changes when any of them move. */
   measureBuffers(): { readonly bytes: number; readonly progress: number };
   dropStalled(): void;
@@ -29,8 +29,8 @@ export interface BudgetUser {
 
 /** About the heap that an unanswered call, or a waiting action of a batch, takes beside its bytes. */
 export const CALL_OVERHEAD_BYTES = 2048;
-/** Milliseconds after which a turn of the event loop begins no further bulk request. */
-export const TURN_MS = 10;
+/** Milliseconds after which an iteration of the event loop begins no further bulk request. */
+export const ITERATION_MS = 10;
 /** A client that buffers less is neither paused nor dropped when the buffers are full. */
 export const SMALL_BUFFER_BYTES: number = 128 * 1024;
 /** A request that takes longer to arrive loses its reservation: its client may have vanished. */
@@ -64,7 +64,7 @@ export class TrafficBudget {
   readonly #atCallsMax = new Set<() => void>();
   #hasNewParked = false;
   #reservedBytes = 0;
-  #turnEndMs: number | null = null;
+  #iterationEndMs: number | null = null;
   #isWaking = false;
   #sweep: Timer | null = null;
 
@@ -128,9 +128,9 @@ export class TrafficBudget {
     return this.#parked;
   }
 
-  /** Returns whether a request may be read now. If not, `takeTurn` is called when it may. */
-  admit(user: BudgetUser, hasTurn: boolean): boolean {
-    const isNext = hasTurn || this.#waiting.size + this.#arrived.size === 0;
+  /** Returns whether a request may be read now. If not, `leaveQueue` is called when it may. */
+  admit(user: BudgetUser, isFirstInLine: boolean): boolean {
+    const isNext = isFirstInLine || this.#waiting.size + this.#arrived.size === 0;
     if (isNext && !this.#isFull() && this.#hasTime()) return true;
     this.#waiting.add(user);
     this.wake();
@@ -146,9 +146,9 @@ export class TrafficBudget {
     this.#reservedBytes += bytes;
   }
 
-  /** As `admit`, for an admitted request that has now arrived. It waits only for time in a turn. */
-  admitArrived(user: BudgetUser, hasTurn: boolean): boolean {
-    if ((hasTurn || this.#arrived.size === 0) && this.#hasTime()) return true;
+  /** As `admit`, for an admitted request that has now arrived. It waits only for `#hasTime`. */
+  admitArrived(user: BudgetUser, isFirstInLine: boolean): boolean {
+    if ((isFirstInLine || this.#arrived.size === 0) && this.#hasTime()) return true;
     this.#reserved.get(user)?.lapse.cancel();
     this.#arrived.add(user);
     this.wake();
@@ -166,14 +166,14 @@ export class TrafficBudget {
     this.wake();
   }
 
-  /** Gives waiting connections their turn, in a later turn of the event loop. */
+  /** Resumes the waiting connections in order, in a later iteration of the event loop. */
   wake(): void {
     if (this.#isWaking || this.#nextInLine() === undefined) return;
     this.#isWaking = true;
     this.#env.timers.soon(() => {
       for (let user = this.#nextInLine(); user && this.#hasTime(); user = this.#nextInLine()) {
         this.release(user);
-        user.takeTurn();
+        user.leaveQueue();
       }
       this.#isWaking = false;
       this.wake();
@@ -201,12 +201,12 @@ export class TrafficBudget {
     return this.#waiting.values().next().value;
   }
 
-  /** Returns whether this turn of the event loop has time for another request. */
+  /** Returns whether this iteration of the event loop has time for another request. */
   #hasTime(): boolean {
     const { clock, timers } = this.#env;
-    if (this.#turnEndMs !== null) return clock.monotonicMs() < this.#turnEndMs;
-    this.#turnEndMs = clock.monotonicMs() + TURN_MS;
-    timers.soon(() => (this.#turnEndMs = null));
+    if (this.#iterationEndMs !== null) return clock.monotonicMs() < this.#iterationEndMs;
+    this.#iterationEndMs = clock.monotonicMs() + ITERATION_MS;
+    timers.soon(() => (this.#iterationEndMs = null));
     return true;
   }
 

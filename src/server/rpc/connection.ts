@@ -43,9 +43,9 @@ export class RpcConnection implements BudgetUser {
   #receivedBytes = 0;
   /** This pass over the input has begun a call. */
   #hasCalled = false;
-  /** Whether the next request waits for the budget, has its turn, or is arriving after its turn. */
+  /** Whether the next request waits for the budget, is first in line, or is admitted and arriving. */
   #isQueued = false;
-  #hasTurn = false;
+  #isFirstInLine = false;
   #isAdmitted = false;
   #isReading = false;
   #isPaused = false;
@@ -100,14 +100,14 @@ export class RpcConnection implements BudgetUser {
     this.#drop();
   }
 
-  takeTurn(): void {
+  leaveQueue(): void {
     // Detect a client that left while it waited. Its requests would delay recovery from an
     // overload.
     this.#direct.probe();
     this.#isQueued = false;
-    this.#hasTurn = true;
+    this.#isFirstInLine = true;
     this.#resume();
-    this.#hasTurn = false;
+    this.#isFirstInLine = false;
   }
 
   measureBuffers(): { bytes: number; progress: number } {
@@ -257,7 +257,7 @@ export class RpcConnection implements BudgetUser {
     }
     if (length > SMALL_REQUEST_BYTES) {
       this.#stopTimer();
-      if (!this.#context.budget.admitArrived(this, this.#hasTurn)) return this.#queue();
+      if (!this.#context.budget.admitArrived(this, this.#isFirstInLine)) return this.#queue();
       this.#isAdmitted = false;
       this.#frame.set(0);
       this.#context.budget.release(this);
@@ -274,7 +274,7 @@ export class RpcConnection implements BudgetUser {
     const { budget } = this.#context;
     const isLarge = length > SMALL_REQUEST_BYTES;
     const isBulk = isLarge || this.#calls > 0 || this.#hasCalled;
-    if (isBulk && !budget.admit(this, this.#hasTurn)) return this.#queue();
+    if (isBulk && !budget.admit(this, this.#isFirstInLine)) return this.#queue();
     if (isLarge) budget.reserve(this, length);
     this.#isAdmitted = isLarge;
     return true;

@@ -48,7 +48,7 @@ export class DirectSocket {
 
   /**
    * Takes a paused socket over. All sockets of a thread may share `scratch`. The caller must call
-   * `start` in the same turn.
+   * `start` synchronously.
    */
   constructor(accepted: Socket, scratch: Uint8Array, listener: BytesListener) {
     const handle = handleOf(accepted);

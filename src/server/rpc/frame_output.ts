@@ -1,6 +1,6 @@
 /**
  * Buffers the responses to a client. Small ones are copied into one buffer, so that those of one
- * turn of the event loop take one write. Large pieces go to the socket without a copy.
+ * iteration of the event loop take one write. Large pieces go to the socket without a copy.
  */
 import type { Socket } from 'node:net';
 import { putU32 } from '../../base/cell/index.ts';

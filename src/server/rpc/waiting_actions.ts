@@ -20,14 +20,14 @@ export class WaitingActions {
   }
 
   /**
-   * Returns null if a batch may begin actions now, or else a promise of its turn. The batch must
-   * pass the actions that wait to `waitFor` in the same turn of the event loop.
+   * Returns null if a batch may begin actions now, or else a promise of its admission. The batch
+   * must pass the actions that wait to `waitFor` in the same iteration of the event loop.
    */
   admit(): Promise<void> | null {
     if (this.#lineLength === 0 && this.count < this.#countMax()) return null;
     this.#lineLength++;
     return this.#line.run(async () => {
-      // By the next turn, the batch before this one has counted its actions.
+      // By the next iteration, the batch before this one has counted its actions.
       await yieldToLoop(this.#timers);
       while (this.count >= this.#countMax()) {
         await new Promise<void>((resolve) => (this.#wake = resolve));

@@ -5,7 +5,7 @@ import { durabilityWord } from '../../../src/base/mutation/index.ts';
 import { TransactCalls } from '../../../src/server/cellar/transact_calls.ts';
 import { CallRunner } from '../../../src/server/rpc/call_runner.ts';
 import { RemoteException } from '../../../src/server/rpc/exceptions.ts';
-import { ACTIONS_PER_TURN } from '../../../src/server/rpc/turns.ts';
+import { ACTIONS_PER_SLICE } from '../../../src/server/rpc/slices.ts';
 import { proxiedServer } from '../../support/proxy.ts';
 import { outcomeOf } from '../../support/ways.ts';
 
@@ -115,7 +115,7 @@ test('a long batch gives the rows that it gives on an embedded store', async () 
   await using proxy = await proxiedServer();
   await using db = await connect(proxy.url);
   await db.admin.createTable({ name: 'u', families: ['f'], DURABILITY: 'SKIP_WAL' });
-  const filler = Array.from({ length: ACTIONS_PER_TURN }, () => ({ put: 'x', values: VALUES }));
+  const filler = Array.from({ length: ACTIONS_PER_SLICE }, () => ({ put: 'x', values: VALUES }));
   for (const table of [proxy.store.table('u'), db.table('u')]) {
     const puts = ['a', 'b'].map((put) => ({ put, values: VALUES }));
     const batch = table.batch([{ delete: 'a' }, ...filler, ...puts, { get: 'b' }, puts[1]]);

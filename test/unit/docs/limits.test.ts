@@ -53,8 +53,9 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'Request memory of all protocols together':
     'server/memory/request_memory.ts#REQUEST_MEMORY_BYTES',
   'Actions of one batch': 'server/rpc/client_service/batch_room.ts#ACTIONS_MAX',
-  'Actions of a batch in one turn of the event loop': 'server/rpc/turns.ts#ACTIONS_PER_TURN',
-  'Large and pipelined requests in one turn of the event loop': 'server/rpc/budget.ts#TURN_MS',
+  'Actions of a batch in one iteration of the event loop': 'server/rpc/slices.ts#ACTIONS_PER_SLICE',
+  'Large and pipelined requests in one iteration of the event loop':
+    'server/rpc/budget.ts#ITERATION_MS',
   'Rows of one `getMany`': 'server/cellar/get_many.ts#GET_MANY_BYTES_MAX',
   'RPC scanners that keep a page buffer and cursors between calls':
     'server/rpc/client_service/scanners.ts#WARM_SCANNERS_MAX',
@@ -76,7 +77,7 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'Elements in one Thrift request': 'server/gateway/thrift/transports.ts#REQUEST_ITEMS_MAX',
   'Requests above 64 KiB that are decoded or running':
     'server/gateway/run_queue.ts#RUNNING_BYTES_MAX',
-  'Rows and cells of a Thrift batch in one turn of the event loop':
+  'Rows and cells of a Thrift batch in one iteration of the event loop':
     'server/gateway/thrift/operations.ts#PART_ITEMS_MAX',
   'Values in one REST body': 'server/gateway/rest/formats/messages.ts#VALUES_MAX',
 };

@@ -20,7 +20,7 @@ const PROTOBUF_TYPES = ['application/x-protobuf', 'application/protobuf'];
 /** The media types of messages. A client without a preference gets the first. */
 export const MESSAGE_TYPES: readonly string[] = [XML, JSON_TYPE, ...PROTOBUF_TYPES];
 
-/** Rows of a body that are handled in one turn of the event loop. */
+/** Rows of a body that are handled in one iteration of the event loop. */
 const SLICE_LENGTH = 1000;
 
 export const isProtobuf = (type: string): boolean => PROTOBUF_TYPES.includes(type);

@@ -185,8 +185,8 @@ export class ThriftConnection {
       if (request === null) break;
       this.#enter('running', request.end - request.at);
       const startMs = this.#progressMs;
-      const turn = queue.enter(this, this.#callBytes);
-      if (turn !== null) await turn;
+      const admission = queue.enter(this, this.#callBytes);
+      if (admission !== null) await admission;
       const claim = (this.#claim = this.#shared.reads.claim());
       const response = await session.respond(request, claim);
       claim.handOver();

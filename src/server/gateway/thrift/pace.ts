@@ -13,7 +13,7 @@ export class Pace {
     this.#sinceMs = env.clock.monotonicMs();
   }
 
-  /** Waits for the next turn of the event loop if the caller has used up its time slice. */
+  /** Yields to the event loop if the caller has used up its time slice. */
   async pause(): Promise<void> {
     const { clock, timers } = this.#env;
     if (clock.monotonicMs() - this.#sinceMs < SLICE_MS) return;

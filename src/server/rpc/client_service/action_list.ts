@@ -87,7 +87,7 @@ export class ActionList {
         }
       }
     } catch (error) {
-      // The action is refused when its turn comes.
+      // The action is refused when it is run.
       if (error instanceof MalformedMessageException) return null;
       throw error;
     }

@@ -24,7 +24,7 @@ import type { ConditionMessage, UserClasses } from '../../../protocol/hbase/inde
 import { CALL_OVERHEAD_BYTES } from '../budget.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall, SystemRegion } from '../service.ts';
-import { ACTIONS_PER_TURN } from '../turns.ts';
+import { ACTIONS_PER_SLICE } from '../slices.ts';
 import { ActionList } from './action_list.ts';
 import { BatchRoom, checkActionCount } from './batch_room.ts';
 import { conditionalAnswer, failWrites, multiAnswer } from './multi_answer.ts';
@@ -33,10 +33,10 @@ import type { ActionDependencies, Batch } from './multi_actions.ts';
 import type { RegionOutcome } from './multi_answer.ts';
 import type { FoundRegion, RegionFinder } from './regions.ts';
 
-/** A get counts as this many actions of a turn: it may have to search several files. */
+/** A get counts as this many actions of a slice: it may have to search several files. */
 const ACTIONS_PER_READ = 4;
-/** Parsing a batch of more actions than this takes a turn of its own. */
-const PARSED_PER_TURN = 4 * ACTIONS_PER_TURN;
+/** Parsing a batch of more actions than this takes a slice of its own. */
+const PARSED_PER_SLICE = 4 * ACTIONS_PER_SLICE;
 /** This many waiting writes take the memory of a small request, and are admitted like one. */
 const SMALL_WRITES_MAX = SMALL_REQUEST_BYTES / CALL_OVERHEAD_BYTES;
 
@@ -107,19 +107,19 @@ export class Multi {
     return this.#run(batch, phases, condition !== null);
   }
 
-  /** Runs the phases, `ACTIONS_PER_TURN` actions in a turn, and returns the response. */
+  /** Runs the phases, `ACTIONS_PER_SLICE` actions in a slice, and returns the response. */
   async #run(batch: Batch, phases: readonly Phase[], isConditional: boolean): Promise<RpcAnswer> {
     let wasRead = phases[0]?.isRead;
     let begun = 0;
     const { parked } = this.#engine.mutations;
     let parkedBefore = parked.total;
     const isSmall = sizeOf(phases.filter(({ isRead }) => !isRead)) <= SMALL_WRITES_MAX;
-    if (sizeOf(phases) > PARSED_PER_TURN) {
+    if (sizeOf(phases) > PARSED_PER_SLICE) {
       // Not `yieldToLoop`, which follows a socket's callback before any other socket is polled.
       await this.#engine.env.timers.sleep(0);
     }
     for (const { isRead, size, run } of phases) {
-      if (begun > 0 && begun + size > ACTIONS_PER_TURN) {
+      if (begun > 0 && begun + size > ACTIONS_PER_SLICE) {
         await this.#yield(batch, parkedBefore);
         parkedBefore = parked.total;
         begun = 0;
@@ -128,10 +128,10 @@ export class Multi {
       const isBusy = batch.hasCommitted || batch.pending.length + batch.parked.length > 0;
       if (isRead !== wasRead && isBusy) await this.#settle(batch);
       wasRead = isRead;
-      // With actions pending, the batch was admitted in this turn.
+      // With actions pending, the batch was admitted in this slice.
       if (!isRead && !isSmall && batch.pending.length === 0) {
-        const turn = batch.call.budget?.actions.admit();
-        if (turn) await turn;
+        const admission = batch.call.budget?.actions.admit();
+        if (admission) await admission;
       }
       run();
     }
@@ -226,7 +226,7 @@ export class Multi {
       for (const isRead of isMixed ? kindsAmong(actions, from, to) : [actions.hasReads]) {
         const wanted = isMixed ? (at: number) => actions.isRead(at) === isRead : null;
         const cost = isRead ? ACTIONS_PER_READ : 1;
-        const count = ACTIONS_PER_TURN / cost;
+        const count = ACTIONS_PER_SLICE / cost;
         for (let at = from; at === from || at < to; at += count) {
           const range = { actions, from: at, to: Math.min(to, at + count), wanted };
           const isFirst = phases.length === 0;

@@ -41,7 +41,7 @@ export interface Batch {
   timing: Timing | undefined;
   /** The actions that have begun and not ended. */
   pending: Promise<void>[];
-  /** The actions of earlier turns that may be waiting for the clock. */
+  /** The actions of earlier slices that may be waiting for the clock. */
   readonly parked: Promise<unknown>[];
   /** The batch has commits whose visibility it has not yet awaited. */
   hasCommitted: boolean;

@@ -3,7 +3,7 @@ import type { Result } from '../../../base/model/index.ts';
 import { ProtoWriter, ResultWriter, writeQueryMetrics } from '../../../protocol/hbase/index.ts';
 import { exceptionOf } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
-import { ACTIONS_PER_TURN } from '../turns.ts';
+import { ACTIONS_PER_SLICE } from '../slices.ts';
 import { writeGetResult } from './get.ts';
 
 /** The outcome of one action. */
@@ -51,7 +51,7 @@ export function failWrites({ actions }: RegionOutcome, error: unknown): void {
   }
 }
 
-/** Returns the MultiResponse. Yields whenever it has encoded a turn's worth of actions. */
+/** Returns the MultiResponse. Yields whenever it has encoded a slice of actions. */
 export function* multiAnswer(
   call: RpcCall,
   outcomes: readonly RegionOutcome[],
@@ -59,7 +59,7 @@ export function* multiAnswer(
   const writer = new ProtoWriter(1024);
   const results = new ResultWriter(writer, call.peer);
   let processed: boolean | null = null;
-  let left = ACTIONS_PER_TURN;
+  let left = ACTIONS_PER_SLICE;
   for (const outcome of outcomes) {
     const mark = writer.begin(1);
     if (outcome.error !== null) writeException(writer, 2, outcome.error);
@@ -68,7 +68,7 @@ export function* multiAnswer(
       for (let at = 0; at < actions.length;) {
         if (left === 0) {
           yield;
-          left = ACTIONS_PER_TURN;
+          left = ACTIONS_PER_SLICE;
         }
         const to = Math.min(actions.length, at + left);
         left -= to - at;

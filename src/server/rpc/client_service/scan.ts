@@ -273,7 +273,7 @@ export class Scans {
    * Runs one step. Returns how the fetch ended, or that it must load bytes or yield before the
    * next.
    */
-  #step(client: ClientScanner, fetch: Fetch): Fetched | 'bytes' | 'turn' {
+  #step(client: ClientScanner, fetch: Fetch): Fetched | 'bytes' | 'yield' {
     const { scanner, batch } = client;
     const state = scanner.next(batch, fetch);
     if (state === END) return { isEnd: true, isHeartbeat: false };
@@ -282,7 +282,7 @@ export class Scans {
       batch.size >= fetch.resultsMax ||
       batch.chargedBytes >= fetch.bytesMax ||
       batch.rows >= fetch.rowsMax;
-    if (!isFull) return 'turn';
+    if (!isFull) return 'yield';
     // If the size ends a page, HBase does not check for more rows, and clients count the calls.
     const looksOn = batch.chargedBytes < fetch.bytesMax;
     return { isEnd: looksOn && scanner.hasMore?.() === false, isHeartbeat: false };
@@ -294,7 +294,7 @@ export class Scans {
     request: ScanRequest,
     client: ClientScanner,
     fetch: Fetch,
-    why: 'bytes' | 'turn',
+    why: 'bytes' | 'yield',
     opened: ReadMoment | null,
   ): Promise<RpcAnswer> {
     const { timers, clock } = this.#env;

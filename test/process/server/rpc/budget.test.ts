@@ -1,4 +1,4 @@
-/** The budget that all connections share: turns for requests, and no room for stalled clients. */
+/** The budget that all connections share: a queue for requests, and no room for stalled clients. */
 import { expect, test, vi } from 'vitest';
 import { RequestMemory } from '../../../../src/server/memory/index.ts';
 import { ByteRows } from '../../../../src/core/engine/write/rows.ts';
@@ -6,7 +6,7 @@ import { simEnv } from '../../../../src/io/index.ts';
 import { TrafficBudget } from '../../../../src/server/rpc/budget.ts';
 import type { BudgetUser } from '../../../../src/server/rpc/budget.ts';
 import { Multi } from '../../../../src/server/rpc/client_service/multi.ts';
-import { ACTIONS_PER_TURN } from '../../../../src/server/rpc/turns.ts';
+import { ACTIONS_PER_SLICE } from '../../../../src/server/rpc/slices.ts';
 import { RPC_LIMITS } from '../../../../src/server/rpc/limits.ts';
 import { batchOf, tally } from '../../../unit/server/rpc/batches.ts';
 import { FrameClient, requestFrame } from '../../../unit/server/rpc/frame_client.ts';
@@ -75,7 +75,7 @@ test('a client that makes progress, or holds little, is not dropped', async () =
   const env = simEnv({ seed: 1 });
   let moved = 0;
   const user = (bytes: number, progress: () => number) => ({
-    takeTurn: vi.fn(),
+    leaveQueue: vi.fn(),
     dropStalled: vi.fn(),
     measureBuffers: () => ({ bytes, progress: progress() }),
   });
@@ -96,9 +96,9 @@ test('a client that makes progress, or holds little, is not dropped', async () =
   ]);
 });
 
-test('a batch longer than one turn applies its puts in order', async () => {
+test('a batch longer than one slice applies its puts in order', async () => {
   await using server = await served();
-  const count = ACTIONS_PER_TURN + 100;
+  const count = ACTIONS_PER_SLICE + 100;
   const batch = batchOf(server.name, (actions) => {
     for (let i = 0; i < count; i++) {
       nested(actions, 3, (action) => {

@@ -2,9 +2,9 @@
 import type { Timer, Timers } from '../../io/index.ts';
 
 /** A read that has kept others waiting this long, such as a filtered scan, no longer counts. */
-const TURN_MS = 100;
+const SLOW_READ_MS = 100;
 
-export class ReadTurns {
+export class ReadSlots {
   readonly #timers: Timers;
   readonly #runningMax: number;
   readonly #running = new Set<object>();
@@ -16,29 +16,29 @@ export class ReadTurns {
     this.#runningMax = runningMax;
   }
 
-  /** Calls `read` in its turn, synchronously if that is now, and settles as it does. */
+  /** Calls `read` when a slot is free, synchronously if that is now, and settles as it does. */
   async run<T>(read: () => T | Promise<T>): Promise<T> {
-    const turn = {};
-    if (this.#running.size < this.#runningMax) this.#running.add(turn);
+    const slot = {};
+    if (this.#running.size < this.#runningMax) this.#running.add(slot);
     else {
       await new Promise<void>((begin) => {
-        this.#waiting.set(turn, begin);
+        this.#waiting.set(slot, begin);
         this.#advance();
       });
     }
     try {
       return await read();
     } finally {
-      this.#running.delete(turn);
+      this.#running.delete(slot);
       this.#advance();
     }
   }
 
   #advance(): void {
-    for (const [turn, begin] of this.#waiting) {
+    for (const [slot, begin] of this.#waiting) {
       if (this.#running.size >= this.#runningMax) return this.#watchSlowReads();
-      this.#waiting.delete(turn);
-      this.#running.add(turn);
+      this.#waiting.delete(slot);
+      this.#running.add(slot);
       begin();
     }
   }
@@ -46,9 +46,9 @@ export class ReadTurns {
   #watchSlowReads(): void {
     if (this.#timer !== null) return;
     const watched = [...this.#running];
-    this.#timer = this.#timers.after(TURN_MS, () => {
+    this.#timer = this.#timers.after(SLOW_READ_MS, () => {
       this.#timer = null;
-      for (const turn of watched) this.#running.delete(turn);
+      for (const slot of watched) this.#running.delete(slot);
       this.#advance();
     });
   }
