@@ -1,4 +1,4 @@
-/** `cellar tso`: the oracle of a folder or a server; `--allocate N` takes a run of stamps; `--of` explains one. */
+/** `cellar tso`: the oracle of a folder or a server; `--allocate N` takes a range of TSOs; `--of` explains one. */
 import type { Command } from 'commander';
 import { formatTso, logicalOf, physicalMsOf } from '../../storage/tso/index.ts';
 import type { OracleSnapshot } from '../../storage/tso/index.ts';
@@ -44,8 +44,8 @@ async function tso(flags: TsoFlags, context: CliContext): Promise<void> {
     const members = await withTarget(context, flags, (target) => stateOf(target, flags));
     printer.either(members, linesOf(members));
   } else {
-    const run = await withTarget(context, flags, (target) => allocate(target, count));
-    const [first, last] = [String(run.first), String(run.last)];
+    const range = await withTarget(context, flags, (target) => allocate(target, count));
+    const [first, last] = [String(range.first), String(range.last)];
     printer.either({ first, last }, `${first} … ${last}`);
   }
   await printer.flush();

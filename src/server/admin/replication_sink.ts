@@ -70,14 +70,14 @@ const hexOf = ({ most = '0', least = '0' }: Decoded<'Uuid'>): string =>
   [most, least].map((half) => BigInt(half).toString(16).padStart(16, '0')).join('');
 
 /**
- * Returns a mutation for each run of one row's cells, without those of the source's indexes. `local`
+ * Returns a mutation for each span of one row's cells, without those of the source's indexes. `local`
  * are the families of the local table's records. Throws MalformedMessageException.
  */
 function splitByRow(
   cells: Uint8Array,
   local: readonly { name: string }[],
 ): { rows: ByteMutation[]; markers: number } {
-  const runs: { row: Uint8Array; from: number; to: number }[] = [];
+  const spans: { row: Uint8Array; from: number; to: number }[] = [];
   let markers = 0;
   for (let at = 0, to; at < cells.length; at = to) {
     to = at + 4 + u32(cells, at);
@@ -86,7 +86,7 @@ function splitByRow(
     const rowAt = at + 4 + ROW_AT;
     const rowEnd = rowAt + u16(cells, rowAt - 2);
     const row = cells.subarray(rowAt, rowEnd);
-    const last = runs.at(-1);
+    const last = spans.at(-1);
     const family = cells.subarray(rowEnd + 1, rowEnd + 1 + cells[rowEnd]!);
     const name = Buffer.from(family).toString('latin1');
     if (isEntryFamily(name) && !local.some((one) => one.name === name)) {
@@ -97,10 +97,10 @@ function splitByRow(
     }
     if (equalBytes(family, META_FAMILY)) markers++;
     else if (last?.to === at && equalBytes(last.row, row)) last.to = to;
-    else runs.push({ row, from: at, to });
+    else spans.push({ row, from: at, to });
   }
   // One sync for the whole call makes them durable.
-  const rows = runs.map(({ row, from, to }) =>
+  const rows = spans.map(({ row, from, to }) =>
     mutationOfBlock(row, cells.subarray(from, to), ASYNC_WAL),
   );
   return { rows, markers };

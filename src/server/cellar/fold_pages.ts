@@ -14,7 +14,7 @@ const DIRECT_SCALE = 16;
 export class FoldPages {
   hasEnded = false;
   readonly #spec: FoldSpec;
-  readonly #run: ReturnType<Caller['fold']>;
+  readonly #scan: ReturnType<Caller['fold']>;
   readonly #pool: Pool;
   readonly #scale: number;
 
@@ -29,41 +29,41 @@ export class FoldPages {
   ) {
     this.#scale = isDirect ? DIRECT_SCALE : 1;
     this.#spec = parseFoldSpec(sent);
-    this.#run = caller.fold(table, options, this.#spec);
+    this.#scan = caller.fold(table, options, this.#spec);
     this.#pool = memory.pool('scanners');
   }
 
   /** Takes one step, which ends early if the request memory is used up. Throws as the scan does. */
   async fetch(): Promise<[FoldStep]> {
-    const run = this.#run;
-    const { groups } = run.fold;
+    const scan = this.#scan;
+    const { groups } = scan.fold;
     let countedBytes = 0;
     try {
       for (let page = 0; page < this.#scale * STEP_PAGES && !this.hasEnded; page++) {
-        if ((await run.pages.next()).done === true) this.hasEnded = true;
+        if ((await scan.pages.next()).done === true) this.hasEnded = true;
         this.#pool.add(groups.bytes - countedBytes);
         countedBytes = groups.bytes;
         if (countedBytes >= this.#scale * STEP_BYTES || this.#pool.freeBytes < 0) break;
       }
     } catch (error) {
       // A stored value that does not fit is the caller's RangeError, and no failure of the server.
-      if (run.fold.refusal === null) throw error;
+      if (scan.fold.refusal === null) throw error;
       this.hasEnded = true;
     } finally {
       this.#pool.add(-countedBytes);
     }
-    run.fold.groups = new Groups(this.#spec);
+    scan.fold.groups = new Groups(this.#spec);
     const { names, numbers, extremes } = groups;
-    const { from, entriesFrom } = run;
-    return [{ names, numbers, extremes, from, entriesFrom, refusal: run.fold.refusal }];
+    const { from, entriesFrom } = scan;
+    return [{ names, numbers, extremes, from, entriesFrom, refusal: scan.fold.refusal }];
   }
 
   asOf(): Promise<bigint> {
-    return this.#run.asOf();
+    return this.#scan.asOf();
   }
 
   close(): Promise<unknown> {
     this.hasEnded = true;
-    return this.#run.pages.return();
+    return this.#scan.pages.return();
   }
 }

@@ -33,7 +33,7 @@ export function orderRows(rows: Uint8Array[]): OrderedRows {
 /**
  * Returns the byte ranges whose scans, in turn, yield the rows of [from, to) in hbase:meta's order.
  */
-export function runsOf(
+export function toByteRanges(
   ordered: OrderedRows,
   { from, to, reversed }: Pick<ScanSpec, 'from' | 'to' | 'reversed'>,
 ): { readonly from: Uint8Array; readonly to: Uint8Array }[] {
@@ -41,14 +41,14 @@ export function runsOf(
   // Map the bounds to rows even if the orders agree on all rows: they may disagree on a bound.
   const first = lowerBound(rows, from);
   const end = to.length === 0 ? rows.length : lowerBound(rows, to);
-  const runs: { from: Uint8Array; to: Uint8Array }[] = [];
+  const ranges: { from: Uint8Array; to: Uint8Array }[] = [];
   for (let at = first; at < end;) {
     let last = places === null ? end - 1 : at;
     while (places !== null && last + 1 < end && places[last + 1] === places[last]! + 1) last++;
-    runs.push({ from: rows[at]!, to: Buffer.concat([rows[last]!, Buffer.of(0)]) });
+    ranges.push({ from: rows[at]!, to: Buffer.concat([rows[last]!, Buffer.of(0)]) });
     at = last + 1;
   }
-  return reversed ? runs.reverse() : runs;
+  return reversed ? ranges.reverse() : ranges;
 }
 
 /** Returns the index of the first row at or after `key`. */
@@ -64,7 +64,7 @@ function lowerBound(rows: readonly Uint8Array[], key: Uint8Array): number {
 }
 
 /** Runs several scanners in turn. Each gets a new filter. */
-export class RunScanner implements BatchScanner {
+export class ChainedScanner implements BatchScanner {
   readonly #open: readonly ((limit: number) => BatchScanner | null)[];
   #at = 0;
   #current: BatchScanner | null = null;

@@ -18,7 +18,7 @@ import { metaRowsOf, regionInfosOf } from './meta_rows.ts';
 import type { MetaRow, TableRows } from './meta_rows.ts';
 import type { ServerPlace } from '../net/place.ts';
 import type { BatchScanner, SystemRegion } from '../rpc/service.ts';
-import { LateScanner, RunScanner, orderRows, runsOf } from './meta_scanner.ts';
+import { LateScanner, ChainedScanner, orderRows, toByteRanges } from './meta_scanner.ts';
 import type { OrderedRows } from './meta_scanner.ts';
 import { justAfterMetaRow } from './row_order.ts';
 
@@ -178,7 +178,7 @@ export class SystemTables {
     const server = { ...this.#place.addressFor(peer), startCode: this.#place.startCode };
     return new LateScanner(async () => {
       const view = await this.#mutex.run(() => this.#freshView(server));
-      return this.#scan(view.tableName, runsOf(view.ordered, spec), spec);
+      return this.#scan(view.tableName, toByteRanges(view.ordered, spec), spec);
     });
   }
 
@@ -211,7 +211,7 @@ export class SystemTables {
     const openers = ranges.map(({ from, to }) => (limit: number) => {
       return reads.openRegion(table, table.regions[0]!, { ...own, from, to, limit }, moment);
     });
-    return new RunScanner(openers, spec.limit);
+    return new ChainedScanner(openers, spec.limit);
   }
 
   async #freshView(server: ServerName): Promise<MetaView> {

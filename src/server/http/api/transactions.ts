@@ -34,7 +34,7 @@ import type { Parameters } from './request.ts';
 import { BYTES_TYPE, sendAnswer } from '../router.ts';
 import { logDecision } from '../../access/audit.ts';
 import type { Router } from '../router.ts';
-import { addRunRoutes } from './runs.ts';
+import { addJobSinkRoutes } from './job_sinks.ts';
 import { starrocksAnswer } from './starrocks.ts';
 
 const ITEMS_MAX = 10_000;
@@ -87,7 +87,7 @@ export function addTransactionRoutes(router: Router, deps: ApiDependencies): voi
   router.add('POST /api/transaction/load', async (request, reply) =>
     sendAnswer(reply, await load(deps, request)),
   );
-  addRunRoutes(router, deps);
+  addJobSinkRoutes(router, deps);
   addReadRoutes(router, deps);
 }
 

@@ -6,7 +6,7 @@ import { badRequest, bigintOf, flagOf, numberOf, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
 import type { Router } from '../router.ts';
 
-export function addRunRoutes(router: Router, deps: ApiDependencies): void {
+export function addJobSinkRoutes(router: Router, deps: ApiDependencies): void {
   const { transactions } = deps.connection;
   router.addJson('POST /api/transaction/check', (body) =>
     transactions.withRuns((runs) => runs.check(parseStart(body))),
