@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { chmodSync, chownSync, cpSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { readFileSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { pino } from 'pino';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { open, openShared } from '../../../src/index.ts';
 import { realEnv, setMark } from '../../../src/io/index.ts';
 import { followHolder } from '../../../src/multiprocess/index.ts';
@@ -304,6 +304,24 @@ test('a job does not begin again beside a holder that fails it and stays', async
     stderr: expect.stringMatching(/replaced its package, restart it/),
   });
 });
+
+test.skipIf(process.platform === 'win32')(
+  'a job whose holder hangs under it says that the folder is still held',
+  async () => {
+    const cwd = scratchFolder();
+    const program = await startProgram(cwd, `openShared('db')`);
+    await program.ask(`db.admin.createTable({ name: 't', families: ['f'] }).then(() => null)`);
+    const value = `require('crypto').randomBytes(1 << 20)`;
+    await program.ask(`db.table('t').put('a', { 'f:a': ${value} }).then(String)`);
+    const job = startCommand(cwd, 'backup create b --bandwidth 1K --timeout 5s --data db');
+    await vi.waitUntil(() => existsSync(`${cwd}/b`) || job.child.exitCode !== null, PATIENT);
+    program.child.kill('SIGSTOP');
+    expect(await job.ended).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining('That process still holds the folder'),
+    });
+  },
+);
 
 test('a program whose package was removed goes on, and the command says to restart it', async () => {
   const cwd = scratchFolder();
