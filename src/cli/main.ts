@@ -1,18 +1,18 @@
 #!/usr/bin/env node
 /**
- * The program `cellar`. The build puts the whole command line into one file (scripts/bundle.mjs), which starts in a third of
- * the time; this runs it with the compiled code of earlier runs. The modules themselves are run where there is no such file,
- * for a debugger or with source maps, and with CELLAR_BUNDLE=off.
+ * The entry point of `cellar`. It runs the bundle of the whole command line (scripts/bundle.mjs),
+ * which starts in a third of the time, with V8's code cache from earlier runs. It runs the separate
+ * modules if there is no bundle, under a debugger, with source maps, or with CELLAR_BUNDLE=off.
  *
- * The build makes CommonJS of this module, main.cjs beside it, which is what is installed: Node then starts without its
- * loader of modules, and a fifth sooner. So nothing is awaited at the top level here.
+ * The build also converts this module to CommonJS, main.cjs, which is the installed command. Node
+ * then starts a fifth sooner, without its ES module loader. So this file has no top-level `await`.
  */
 import { fileURLToPath } from 'node:url';
-// Not by way of the folder's index, which would load all that the bundle is there to replace.
+// Not through io/index.ts, which would load the modules that the bundle replaces.
 import { hasModules, runCompiled } from '../io/compiled_program.ts';
 import type { CompiledProgram } from '../io/compiled_program.ts';
 
-/** A server that was talked to has compiled more of the program than any other command. */
+/** `serve` compiles more of the program than any other command, so its code cache is preferred. */
 const WORTH_OF_SERVE = 2;
 const WORTH = 1;
 
@@ -36,5 +36,5 @@ async function start(): Promise<void> {
   bundle.keepCode(process.argv[2] === 'serve' ? WORTH_OF_SERVE : WORTH);
 }
 
-// What it throws ends the process, as Node does with a rejection that nobody handles.
+// An error ends the process as an unhandled rejection.
 void start();

@@ -1,4 +1,4 @@
-/** The command line in the world of this process. */
+/** Runs the command line with this process's arguments, streams, signals and real `Env`. */
 import { outputFileWriter, realEnv } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { EXIT_FAILED, EXIT_INTERRUPTED, type CliIo } from './runtime/context.ts';
@@ -9,7 +9,7 @@ import { processHost } from './server/serve.ts';
 import { cliLogger, openFolder, openForServe } from './server/store.ts';
 
 function outputTo(stream: NodeJS.WriteStream): Output {
-  // A reader that has gone (`cellar scan … | head`) is told to the writer by `write`'s callback.
+  // A closed pipe (`cellar scan … | head`) is reported through `write`'s callback instead.
   stream.on('error', () => undefined);
   return {
     isTerminal: stream.isTTY,

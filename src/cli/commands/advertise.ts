@@ -1,4 +1,4 @@
-/** `cellar advertise`: tells a running server which address its clients shall be told. */
+/** `cellar advertise`: sets the address that a running server advertises to its clients. */
 import type { Command } from 'commander';
 import { advertiseAt } from '../../server/index.ts';
 import { serverApi, serverCommand } from '../targets/server_api.ts';

@@ -235,7 +235,7 @@ async function printRead(
       shown.isRead = await results.drain();
       return shown.isRead;
     });
-    // Who reads the lines went away: that is no interruption.
+    // The output's reader has gone, as with `| head`. That is not an interruption.
     if (done === null && !shown.isRead) context.exitStatus = EXIT_OK;
     results.end(done?.rows ?? null);
     await results.drain();

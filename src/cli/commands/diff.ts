@@ -1,4 +1,4 @@
-/** `cellar diff`: what changed in a table between two moments, or what differs between two stores or backups. */
+/** `cellar diff`: compares a table at two TSOs, or two stores or backups. */
 import type { Command } from 'commander';
 import { diffStores, openReadOnly } from '../../tools/export/index.ts';
 import { Work, scanBytes } from '../../tools/common/index.ts';
@@ -85,7 +85,7 @@ async function diffTable(table: string, flags: DiffFlags, context: CliContext): 
     },
   );
   if (done !== null) await finish(done.count, printer, context);
-  // Who reads the lines went away: that is no interruption.
+  // The output's reader has gone, as with `| head`. That is not an interruption.
   else if (!shown.isRead) context.exitStatus = EXIT_OK;
 }
 
@@ -150,7 +150,7 @@ async function compare(
   return count;
 }
 
-/** False: nobody reads any more. */
+/** Prints a difference. Returns false if the output's reader has gone. */
 async function show(
   difference: Difference | TableDifference,
   sides: Sides,

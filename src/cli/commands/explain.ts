@@ -1,4 +1,7 @@
-/** `cellar explain`: what a get or scan looks at, what it leaves alone, and why; on a folder or the server that has it open. */
+/**
+ * `cellar explain`: shows which regions, files and blocks a get or scan reads or skips, and why. It
+ * works on a folder, or on the server that has it open.
+ */
 import type { Command } from 'commander';
 import { toStringBinary } from '../../base/cell/index.ts';
 import type {

@@ -1,4 +1,7 @@
-/** `cellar fixture` and `cellar reset`: bring the store of a running server back between tests. */
+/**
+ * `cellar fixture` saves the content of a running server's store, and `cellar reset` restores it
+ * between tests.
+ */
 import type { Command } from 'commander';
 import { serverApi, serverCommand } from '../targets/server_api.ts';
 import type { TargetOptions } from '../targets/target.ts';

@@ -1,4 +1,4 @@
-/** `cellar shell`: HBase's shell, at a terminal, from a pipe, or one `-e` after the other. */
+/** `cellar shell`: HBase's shell, at a terminal, from a pipe, or from `-e` arguments. */
 import type { Command } from 'commander';
 import { UsageError, type CliContext } from '../runtime/context.ts';
 import { runInteractive, runScript, scriptLines } from '../shell/repl.ts';

@@ -1,4 +1,4 @@
-/** `cellar stats`: figures of the store. */
+/** `cellar stats`: statistics of the store, its files or its regions. */
 import type { Command } from 'commander';
 import { isOnHBase } from '../../base/model/index.ts';
 import type { BackupStatus, PendingTransactions, StoreStatus } from '../../base/model/index.ts';

@@ -1,4 +1,7 @@
-/** Commands on tables and namespaces: create, list, describe, alter, drop, disable, enable, truncate, exists, … */
+/**
+ * Commands on tables: create, list, describe, alter, types, exists, drop, disable, enable and
+ * truncate.
+ */
 import type { Command } from 'commander';
 import { fromStringBinary } from '../../base/cell/index.ts';
 import {

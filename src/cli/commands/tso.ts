@@ -1,4 +1,7 @@
-/** `cellar tso`: the oracle of a folder or a server; `--allocate N` takes a range of TSOs; `--of` explains one. */
+/**
+ * `cellar tso`: shows the timestamp oracle of a folder or a server. `--allocate N` allocates a
+ * range of TSOs, and `--of` decodes one.
+ */
 import type { Command } from 'commander';
 import { formatTso, logicalOf, physicalMsOf } from '../../storage/tso/index.ts';
 import type { OracleSnapshot } from '../../storage/tso/index.ts';

@@ -1,4 +1,4 @@
-/** `cellar wal`: look into the log, check it, keep it, replay it. */
+/** `cellar wal`: dumps, verifies, archives and replays the write-ahead log. */
 import type { Command } from 'commander';
 import { replayToHFiles, withLogSource } from '../../tools/export/index.ts';
 import type { LogKeeping } from '../../tools/backup/index.ts';

@@ -101,7 +101,7 @@ async function writeAll(table: Table, operations: readonly Operation[]): Promise
   }
 }
 
-/** Rows counted for the listing at most; more is told as "more than". */
+/** The listing counts rows up to this number, and shows a larger count as "more than". */
 const COUNT_MAX = 10_000;
 
 /** One line a table: its name, families with their attributes, indexes and rows. */
@@ -140,7 +140,10 @@ const COMMANDS: readonly (readonly [string, string])[] = [
   ['shell', 'the same interactively'],
 ];
 
-/** Lines of a banner with commands to try; `target` names the store. `isReached`: its server can be asked while it runs. */
+/**
+ * Returns the banner's lines with commands to try. `target` names the store. With `isReached`,
+ * commands can reach the store's server while it runs.
+ */
 export function demoCommands(program: string, target: string, isReached: boolean): string[] {
   const calls = COMMANDS.map(([command]) => `${program} ${command} ${target}`.trimEnd());
   const width = Math.max(...calls.map((call) => call.length));

@@ -1,4 +1,7 @@
-/** Turns the deadlines in a file of `scan` into the cells by which a put sets them. */
+/**
+ * Loads the expiry times of records from a file that `scan` has written. Each becomes the cell by
+ * which a put sets its record's deadline.
+ */
 import { equalBytes, toUtf8 } from '../../base/cell/index.ts';
 import { EXPIRY_QUALIFIER, IllegalArgumentException, NEVER } from '../../base/model/index.ts';
 import { TYPED_DEADLINE, deadlineText, parseDeadline } from '../../base/model/index.ts';

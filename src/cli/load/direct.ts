@@ -1,7 +1,10 @@
 /**
- * Loads a file into an empty table in one pass, which checks and stages the lines. They are written
- * only after that. A file that is refused, that repeats a key or a unique value, or whose sorting the
- * disk has no space for, is left to the check and the batches, so errors have one source.
+ * The fast path of a load into an empty table. One pass checks and stages the lines, and they are
+ * committed after it.
+ *
+ * The load falls back to the slow path, a check and then batches, if the file is refused, if it
+ * repeats a key or a unique value, or if the disk has no space to sort it. So only the slow path
+ * reports a file's errors.
  */
 import type { PortableConnection, TableSchema } from '../../base/model/index.ts';
 import { openToolTable, readExpiryRule } from '../../records/index.ts';

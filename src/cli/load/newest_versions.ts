@@ -1,4 +1,7 @@
-/** The values of some columns as they would be after the lines of a file up to now. */
+/**
+ * Tracks the newest version of each indexed column as it would be if the lines that were checked so
+ * far had been written.
+ */
 import { mapKeyOf } from '../../base/cell/index.ts';
 import type { IndexedColumn, SteadyReads } from '../../base/model/index.ts';
 import { ByteMap, type Budget } from './byte_map.ts';

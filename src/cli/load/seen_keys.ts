@@ -1,4 +1,4 @@
-/** The row keys of a file with their lines. */
+/** Detects a repeated row key in a file, and remembers the line that had it first. */
 import { Budget, ByteMap } from './byte_map.ts';
 
 export class SeenKeys {

@@ -1,6 +1,6 @@
 /**
- * Follows the visible version of each indexed column through the lines of a file, and applies the
- * writer's rules on other versions to each put.
+ * Finds the lines of a file that the index writer would refuse because of another version of an
+ * indexed column. It tracks each such column's visible version from line to line.
  */
 import { LATEST, equalBytes } from '../../base/cell/index.ts';
 import { TTL_FOREVER, familySettings } from '../../base/model/index.ts';

@@ -1,4 +1,4 @@
-/** Words of the command line as values: numbers, columns, times and time ranges. */
+/** Parses arguments of the command line: numbers, columns, times and time ranges. */
 import { fromStringBinary } from '../../base/cell/index.ts';
 import { realEnv } from '../../io/index.ts';
 import { TIME_FORMS, parseDuration, parseTime } from '../../base/model/index.ts';

@@ -1,4 +1,7 @@
-/** Catches the slips that a script makes with the flags of any command. */
+/**
+ * Catches the mistakes that a script can make with any command's flags, such as an empty value or a
+ * repeated flag.
+ */
 import type { Command, Option } from 'commander';
 import { UsageError } from '../runtime/context.ts';
 

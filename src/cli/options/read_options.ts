@@ -1,4 +1,4 @@
-/** Options that get, scan and count share, and what they become. */
+/** The flags that get, scan and count share, and their conversion to the options of a read. */
 import { Option, type Command } from 'commander';
 import { fromStringBinary } from '../../base/cell/index.ts';
 import type {

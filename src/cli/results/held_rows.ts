@@ -1,4 +1,7 @@
-/** The rows that wait for a header. Beyond a limit of bytes, they wait in a temporary file. */
+/**
+ * Buffers rows until the header of the output is known, which depends on their columns. Beyond a
+ * limit of bytes, they spill to a temporary file.
+ */
 import { IoException } from '../../io/index.ts';
 import type { Env, FileHandle } from '../../io/index.ts';
 

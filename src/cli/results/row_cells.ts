@@ -1,4 +1,7 @@
-/** Finds the values of a row where they lie, and looks each column up once for many rows. */
+/**
+ * Locates the values of a row in its encoded bytes, without a copy. The lookup of each column is
+ * cached across rows.
+ */
 import {
   KEY_AT,
   ROW_AT,

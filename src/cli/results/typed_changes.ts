@@ -1,6 +1,6 @@
 /**
  * `cellar changes --typed`: rewrites the keys and values in lines of the feed by the saved types.
- * It works on lines in base64, because a server of any release sends those.
+ * It works on lines in base64, which every target can send.
  */
 import { reversibleText, toUtf8 } from '../../base/cell/index.ts';
 import { columnName, familyOfName } from '../../base/model/index.ts';

@@ -1,4 +1,6 @@
-/** The process around `cellar serve`, as a parameter, so that tests run the command in process. */
+/**
+ * The process as `cellar serve` sees it. It is injected, so that tests can run `serve` in process.
+ */
 import { createInterface } from 'node:readline';
 import type { LeaseWait } from '../../tools/backup/index.ts';
 import type { KnobSet, StoreOptions } from '../../embedded/index.ts';

@@ -21,7 +21,7 @@ export interface WorkProgress {
   readonly isStopped: () => boolean;
   /** Takes the bar off its line, so that others can be written there; the next figures draw it again. */
   clear(): void;
-  /** Ends it; waits until everything was told. */
+  /** Ends the progress display, and waits until its output is written. */
   stop(): Promise<void>;
 }
 
@@ -94,7 +94,7 @@ function figuresText(figures: WorkFigures): string {
   return `${mebibytes(bytes)}${share} MiB${rows > 0 ? `, ${rows} rows` : ''}`;
 }
 
-/** Rate, and the time left where it can be told. */
+/** Returns the rate, and the time left if it can be estimated. */
 function paceText({ bytes, bytesTotal }: WorkFigures, seconds: number): string {
   if (bytes === 0) return '';
   const rate = `, ${mebibytes(bytes / seconds)} MiB/s`;

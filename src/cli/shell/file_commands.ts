@@ -13,7 +13,7 @@ import { hashObject } from './table_arguments.ts';
 const TOOLS = 'tools';
 const SNAPSHOTS = 'snapshots';
 
-/** A command whose arguments are names and that answers nothing. */
+/** A command whose arguments are names and that returns nothing. */
 function onNames(
   name: string,
   group: string,

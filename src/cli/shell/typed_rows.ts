@@ -1,4 +1,7 @@
-/** Keys of several parts in the shell. Any other row stays bytes, as in HBase's shell. */
+/**
+ * Parses a composite key of a typed table, which the shell takes in brackets. Any other row key
+ * stays bytes, as in HBase's shell.
+ */
 import { asText } from '../../base/cell/index.ts';
 import type { ScanOptions } from '../../base/model/index.ts';
 import { CliContext, UsageError } from '../runtime/context.ts';

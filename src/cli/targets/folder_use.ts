@@ -1,6 +1,10 @@
 /**
- * How commands share a folder. A job gives way to a writer, which is a program or a command
- * that writes. It waits for another job, and begins again when the folder changes hands.
+ * How commands share a data folder, which only one process can hold.
+ *
+ * A long command that reads or copies, such as a backup, is a *job* (command_roles.ts). If a
+ * program or a command that writes needs the folder, the job stops, releases the folder and
+ * restarts. It also restarts if the process through which it works releases the folder. A job waits
+ * for another job.
  */
 import { ConnectionException } from '../../client/index.ts';
 import { openAfterCommands } from '../../embedded/index.ts';
@@ -28,7 +32,10 @@ const WRITER_PATIENCE_MS = 3_600_000;
 const LEAVE_MS = 6_000;
 const WATCH_MS = 100;
 export const POLL_MS = 50;
-/** A run of a program can cost two: one to give way, and one that its close ends. */
+/**
+ * A program that starts and stops restarts a job twice: when the job gives it the folder, and when
+ * it closes under the job.
+ */
 export const ATTEMPTS_MAX = 10;
 /** The errors of a holder that has closed or died. Over HTTP only their names arrive. */
 const LOST_HOLDER = /^(?:Connection|NoAnswer|OutcomeUnknown|StoreClosed|InterruptedIO)Exception$/;
@@ -58,7 +65,10 @@ export class FolderUse {
   /** Set while another process holds the folder. */
   #followed: { readonly env: Env; readonly folder: string } | null = null;
 
-  /** Watches a folder that this command holds. It leaves a mark only while another process waits. */
+  /**
+   * Watches a folder that this command holds, and aborts `ended` when a writer needs it. While
+   * another process waits, it leaves a marker file to show that the job makes progress.
+   */
   hold(env: Env, folder: string): void {
     const look = async (): Promise<FolderLost | null> => {
       const isNeeded = await isMarked(folder, 'program');
@@ -101,8 +111,8 @@ export class FolderUse {
   }
 
   /**
-   * Returns the result of `work`, which polls the function that it is given. That notes progress,
-   * and stops the work at Ctrl-C or when `ended` is aborted. Only Ctrl-C throws InterruptedIOException.
+   * Returns the result of `work`, which must poll `isStopped`. Each poll counts as progress, and
+   * returns true after Ctrl-C or once `ended` is aborted. Only Ctrl-C throws InterruptedIOException.
    */
   async run<T>(
     isInterrupted: () => boolean,
@@ -198,7 +208,7 @@ export class Patience {
   /** Returns when it is worth trying the lock of another command again. Otherwise throws `locked`. */
   async waitForCommand(locked: HeldInRoleException): Promise<void> {
     const { path, holderPid, role } = locked;
-    // A holder has no name while it comes or goes.
+    // The pid is 0 while a holder is taking or releasing the lock.
     if (!this.#isJob && holderPid !== 0) throw locked;
     this.#announceWait(locked);
     if (this.#isJob && this.#io.env.fs instanceof RealFs) {

@@ -1,4 +1,4 @@
-/** `cellar maintain`. */
+/** `cellar maintain`: runs the flushes, compactions and cleanups that are due. */
 import type { Command } from 'commander';
 import type { Chore, DiskUse, MaintainResult } from '../../../base/model/index.ts';
 import type { CliContext } from '../../runtime/context.ts';

@@ -1,4 +1,4 @@
-/** `cellar vacuum`. */
+/** `cellar vacuum`: removes a table's deleted data and its history from the disk. */
 import type { Command } from 'commander';
 import type { VacuumPlan } from '../../../core/engine/index.ts';
 import type { VacuumHolder, VacuumResult } from '../../../base/model/index.ts';
