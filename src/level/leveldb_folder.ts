@@ -1,4 +1,4 @@
-/** Recognizes the folder of a LevelDB database, which a program that changes to Cellar still names. */
+/** Refuses a LevelDB database's folder, which a program may still name after its move to Cellar. */
 import { realEnv } from '../index.ts';
 import type { StoreOptions } from '../index.ts';
 

@@ -1,4 +1,7 @@
-/** What `cellardb/testing` exports. The library's bundle has it too, so loading it changes nothing. */
+/**
+ * The exports of `cellardb/testing`. They are in the library's bundle too, so both entry points
+ * share one copy of the library.
+ */
 export type { FsFault, FsOp, FsOpKind } from '../io/index.ts';
 export type { TestHooks } from './runner.ts';
 export { serverFixture } from './server_fixture.ts';

@@ -1,7 +1,9 @@
 /**
- * The clock of a fixture's store without a TestClock. A store's time cannot go back, so under a `Date`
- * that is faked into the past it would stand still. This clock adds the steps of such a `Date` to the
- * time that the store has reached. Only the step that returns to the real time does not count.
+ * The clock of a fixture's store without a TestClock.
+ *
+ * A test may fake `Date` into the past and then advance it. A store's time cannot go back, so it
+ * would stand still. This clock instead adds each advance of that `Date` to the time that the store
+ * has reached. Only the jump back to the real time is not added.
  */
 import { isDateFaked, unfakedNowMs } from '../io/index.ts';
 import type { Clock } from '../io/index.ts';

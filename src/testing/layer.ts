@@ -1,6 +1,6 @@
 /**
- * What one fixture adds to a store. The open layers of a store form a stack, and each test begins with
- * the state that the `setUp` of the innermost one left.
+ * The state that one fixture adds to a store. Nested fixtures form a stack of such layers. Each
+ * test begins with the state that the `setUp` of the innermost one left.
  */
 import { Mutex } from '../io/index.ts';
 import type { Mark, RewindableStore } from './rewindable_store.ts';

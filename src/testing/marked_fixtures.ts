@@ -1,6 +1,6 @@
 /**
- * The named fixtures of a `serverFixture` in memory. Snapshots would go with the reset before each
- * test, so these are marks, which lie outside the store.
+ * The named fixtures of a `serverFixture` in memory. The reset before each test would delete table
+ * snapshots, so each fixture is a `Mark`: an image of the store that is kept outside it.
  */
 import { Fixtures } from '../embedded/index.ts';
 import { Mutex } from '../io/index.ts';

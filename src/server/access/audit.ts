@@ -1,4 +1,6 @@
-/** The log's lines for what an operator changes by hand. They are warnings, so that they show by default. */
+/**
+ * Audit lines for an operator's manual changes. They are warnings, so that they show by default.
+ */
 import type { Logger } from '../../core/engine/index.ts';
 import type { Env } from '../../io/index.ts';
 

@@ -1,4 +1,7 @@
-/** Makes the RPC layer count each write of a call as a call of its own, in its limits and its metrics. */
+/**
+ * A client may send many writes in one call. This makes the RPC layer count each of them as a call
+ * of its own, in its limits and its metrics.
+ */
 import type { Logger } from '../../core/engine/index.ts';
 import { StoreException, isError } from '../../io/index.ts';
 import { PART, encodeInPieces } from '../../protocol/cellar/index.ts';

@@ -1,5 +1,6 @@
 /**
- * Runs the calls of a shared folder's holder as a client's, but without a socket or an encoding.
+ * The process that holds a shared folder uses the same client API as the others. Its calls run
+ * here, in a `ClientSession` without a socket or an encoding.
  */
 import type { TransactRequest } from '../../base/calls/index.ts';
 import type { ReadSpec } from '../../base/model/index.ts';

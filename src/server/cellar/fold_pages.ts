@@ -1,4 +1,7 @@
-/** A client's fold, as a scanner whose pages have groups in place of rows. */
+/**
+ * Serves a client's fold (a sum or another aggregation) as a scanner. Its pages have aggregated
+ * groups in place of rows.
+ */
 import type { ScanOptions } from '../../base/model/index.ts';
 import { parseFoldSpec, type FoldSpec } from '../../records/types/fold_spec.ts';
 import { Groups, type FoldStep } from '../../records/types/groups.ts';

@@ -1,4 +1,7 @@
-/** The calls of a client whose transactions run on its secondary. */
+/**
+ * A process that shares a folder may run transactions on its secondary, a local replica of the
+ * store. These are the calls by which it commits them, in groups, in the folder's holder.
+ */
 import { toRead, toScan } from '../../base/calls/index.ts';
 import type { StandInRead } from '../../base/calls/index.ts';
 import { IllegalArgumentException, requireArray, toRow } from '../../base/model/index.ts';

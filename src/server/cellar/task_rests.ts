@@ -1,7 +1,10 @@
 /**
- * The rests of the tasks that a program runs for commands. Their I/O would keep the program alive
- * after its own work, and so keep its next run from starting. All their parallel steps therefore
- * rest together twice a second. The program exits then, and the commands begin again without it.
+ * Lets a program exit while it runs a task, such as a backup, for a command.
+ *
+ * The task's I/O would keep the event loop alive after the program's own work, and the program's
+ * next run could not open the folder. So the parallel steps of all tasks pause together twice a
+ * second. A program with nothing else to do exits in such a rest, and the commands restart without
+ * it.
  */
 import type { RegionService } from '../../core/engine/index.ts';
 import type { Env } from '../../io/index.ts';

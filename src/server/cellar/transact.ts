@@ -1,4 +1,7 @@
-/** An embedded transaction whose work is done by a client, one call at a time. */
+/**
+ * A client's interactive transaction. It is an embedded transaction whose work function runs the
+ * client's calls as they arrive.
+ */
 import { withOption } from '../../base/model/argument_copy.ts';
 import { IllegalArgumentException, Mistakes, requireArray } from '../../base/model/index.ts';
 import type {

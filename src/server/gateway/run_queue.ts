@@ -2,8 +2,9 @@
  * Bounds the large requests of a gateway that are decoded or running. A decoded request can take 30
  * times its size in the heap, and keeps that while it yields to other requests.
  *
- * A request that writes a hot row runs for seconds while the server is idle. The engine does not know
- * whose write it parks, so the requests that run at that time move to a second budget of equal size.
+ * A write to a hot row may be parked for seconds, until the clock catches up with the row's
+ * timestamp. Its request would use up the budget of an idle server. The engine does not know whose
+ * write it parks, so all requests that run at that time move to a second budget of equal size.
  */
 import { SMALL_REQUEST_BYTES } from '../memory/index.ts';
 import type { ParkedWrites } from '../rpc/parked_calls.ts';

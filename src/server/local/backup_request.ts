@@ -1,4 +1,6 @@
-/** Serves the purpose `backUp` of the local socket, which `protocol/cellar` describes. */
+/**
+ * Serves a connection to the local socket whose handshake asks for `backUp` (`protocol/cellar`).
+ */
 import type { Socket } from 'node:net';
 import { grantBackups, parseBackupOption } from '../../embedded/index.ts';
 import type { BackupScheduleOptions } from '../../embedded/index.ts';

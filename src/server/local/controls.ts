@@ -1,4 +1,7 @@
-/** What the commands `tso`, `config` and `txn` do to a store, in their own process or in its holder's. */
+/**
+ * The store operations behind the commands `tso`, `config` and `txn`. They run in the command's
+ * process, or in the process that holds the folder.
+ */
 import type { Logger } from '../../core/engine/index.ts';
 import { IllegalArgumentException } from '../../base/model/index.ts';
 import type { Transactions } from '../../base/model/index.ts';

@@ -1,4 +1,7 @@
-/** What clients keep open between requests, such as scanners: bounded in number, bytes and time. */
+/**
+ * Leases on the resources that clients keep open between requests, such as scanners. They are
+ * bounded in number, bytes and time.
+ */
 import type { Env, Timer } from '../../io/index.ts';
 import type { Pool, RequestMemory } from './request_memory.ts';
 

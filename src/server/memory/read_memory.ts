@@ -1,8 +1,9 @@
 /**
- * Makes the large reads of one pool wait in line for request memory. A read waits only if it does not
- * fit, and only for older reads. So there is no deadlock, none starves, and one that is larger than the
- * ceiling passes. A wait also ends when the older reads stand still, because their clients may have
- * stopped reading.
+ * Queues the large reads of one pool for request memory.
+ *
+ * A read waits only if it does not fit, and only for older reads. So there is no deadlock, no read
+ * starves, and one that is larger than the ceiling still runs. A wait also ends when the older
+ * reads make no progress, because their clients may have stopped reading.
  */
 import { invariant } from '../../io/index.ts';
 import type { Timer, Timers } from '../../io/index.ts';

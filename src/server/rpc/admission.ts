@@ -1,4 +1,7 @@
-/** Admits the RPC connections of a server whose users and tokens are its only guard. */
+/**
+ * Checks the credentials of RPC connections, for a server that has users or tokens but neither
+ * client certificates nor a trusted network.
+ */
 import type { Logger } from '../../core/engine/index.ts';
 import {
   EXTENSION_SERVICE,

@@ -1,7 +1,10 @@
 /**
- * The allowance for writes that wait for the clock. Their calls stay unanswered for seconds while the
- * server is idle, so they count against no limit but a share of the request memory. Otherwise one hot
- * row would stop the reading of its connection, and then of all.
+ * Exempts parked writes from the limits on unanswered calls.
+ *
+ * A write to a hot row may be parked until the clock catches up with the row's timestamp. Its call
+ * stays unanswered for seconds while the server is idle. If such calls counted, one hot row would
+ * stop the reading of its connection, and then of all. So they are limited only by a share of the
+ * request memory, the *allowance*.
  *
  * The engine does not know which call a write came from. Every connection therefore gets the whole
  * allowance, and `requestBytesMax` bounds the calls that are not parked.

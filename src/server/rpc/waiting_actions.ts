@@ -1,6 +1,6 @@
 /**
- * The actions of all batches that wait, for a row lock, memory or the disk. Each takes a hundred
- * times the bytes that asked for it, so the size of requests does not bound them.
+ * Bounds the actions of all batches that wait for a row lock, memory or the disk. Each takes a
+ * hundred times its size in the request, so the limit on request bytes does not bound them.
  */
 import { Mutex, yieldToLoop } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';

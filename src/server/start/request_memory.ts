@@ -1,3 +1,4 @@
+/** Derives a server's ceiling on request memory from its options. */
 import { REQUEST_MEMORY_BYTES, RequestMemory } from '../memory/index.ts';
 import type { ServerOptions } from './server_api.ts';
 

@@ -1,7 +1,9 @@
 /**
- * Listens on a server's ports while its store waits for the lease, because a rolling deploy stops
- * the old container only when the new one passes a probe. Other requests are refused and not held:
- * a write that its client has repeated on the old server must not take effect again later.
+ * Listens on a server's ports while its store waits for the lease. In a rolling deploy, the old
+ * container stops only when the new one passes a probe, so `/live` succeeds.
+ *
+ * Other requests are refused. If they were held, a write that its client has since repeated on the
+ * old server would take effect again.
  */
 import type { Socket } from 'node:net';
 import type { Env } from '../../io/index.ts';

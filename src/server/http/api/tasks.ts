@@ -1,5 +1,5 @@
 /**
- * `POST /api/admin/tasks` runs a task (tasks/task_types.ts). The response is lines of JSON:
+ * `POST /api/admin/tasks` runs a task (tools/tasks/task_types.ts). The response is lines of JSON:
  *
  *     {"progress":{"what":…,"bytes":…,"bytesTotal":…,"rows":…,"cells":…}}   twice a second
  *     {"item":…}                                                            of a diff or a read
