@@ -112,7 +112,8 @@ export class FolderUse {
 
   /**
    * Returns the result of `work`, which must poll `isStopped`. Each poll counts as progress, and
-   * returns true after Ctrl-C or once `ended` is aborted. Only Ctrl-C throws InterruptedIOException.
+   * returns true after Ctrl-C or once `ended` is aborted. Only Ctrl-C throws
+   * InterruptedIOException.
    */
   async run<T>(
     isInterrupted: () => boolean,

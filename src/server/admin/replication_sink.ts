@@ -70,8 +70,8 @@ const hexOf = ({ most = '0', least = '0' }: Decoded<'Uuid'>): string =>
   [most, least].map((half) => BigInt(half).toString(16).padStart(16, '0')).join('');
 
 /**
- * Returns a mutation for each span of one row's cells, without those of the source's indexes. `local`
- * are the families of the local table's records. Throws MalformedMessageException.
+ * Returns a mutation for each span of one row's cells, without those of the source's indexes.
+ * `local` are the families of the local table's records. Throws MalformedMessageException.
  */
 function splitByRow(
   cells: Uint8Array,

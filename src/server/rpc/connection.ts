@@ -43,7 +43,7 @@ export class RpcConnection implements BudgetUser {
   #receivedBytes = 0;
   /** This pass over the input has begun a call. */
   #hasCalled = false;
-  /** Whether the next request waits for the budget, is first in line, or is admitted and arriving. */
+  /** Whether the next request waits for the budget, is first in line, or has been admitted. */
   #isQueued = false;
   #isFirstInLine = false;
   #isAdmitted = false;
