@@ -1,5 +1,6 @@
 /**
- * Runs the calls of a shared folder's holder as a client's, but without a socket or an encoding.
+ * The process that holds a shared folder uses the same client API as the others. Its calls run
+ * here, in a `ClientSession` without a socket or an encoding.
  */
 import type { TransactRequest } from '../../base/calls/index.ts';
 import type { ReadSpec } from '../../base/model/index.ts';
@@ -9,7 +10,7 @@ import { toError } from '../../io/index.ts';
 import { dispatch } from './dispatch.ts';
 import { OWN_TABLE, callMethod } from './methods.ts';
 import { ClientSession, createResources } from './session.ts';
-import type { SessionDependencies } from './session.ts';
+import type { SessionDependencies } from './session_resources.ts';
 import { callWrites } from './writes.ts';
 
 /** `checkRead` throws for a read that could not be sent to another holder. */

@@ -1,6 +1,6 @@
 /**
- * The actions of all batches that wait, for a row lock, memory or the disk. Each takes a hundred
- * times the bytes that asked for it, so the size of requests does not bound them.
+ * Bounds the actions of all batches that wait for a row lock, memory or the disk. Each takes a
+ * hundred times its size in the request, so the limit on request bytes does not bound them.
  */
 import { Mutex, yieldToLoop } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
@@ -20,14 +20,14 @@ export class WaitingActions {
   }
 
   /**
-   * Returns null if a batch may begin actions now, or else a promise of its turn. The batch must
-   * pass the actions that wait to `waitFor` in the same turn of the event loop.
+   * Returns null if a batch may begin actions now, or else a promise of its admission. The batch
+   * must pass the actions that wait to `waitFor` in the same iteration of the event loop.
    */
   admit(): Promise<void> | null {
     if (this.#lineLength === 0 && this.count < this.#countMax()) return null;
     this.#lineLength++;
     return this.#line.run(async () => {
-      // By the next turn, the batch before this one has counted its actions.
+      // By the next iteration, the batch before this one has counted its actions.
       await yieldToLoop(this.#timers);
       while (this.count >= this.#countMax()) {
         await new Promise<void>((resolve) => (this.#wake = resolve));

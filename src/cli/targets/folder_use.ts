@@ -1,6 +1,10 @@
 /**
- * How a command takes turns on a folder. A job gives way to a writer, which is a program or a command
- * that writes. It waits for another job, and begins again when the folder changes hands.
+ * How commands share a data folder, which only one process can hold.
+ *
+ * A long command that reads or copies, such as a backup, is a *job* (command_roles.ts). If a
+ * program or a command that writes needs the folder, the job stops, releases the folder and
+ * restarts. It also restarts if the process through which it works releases the folder. A job waits
+ * for another job.
  */
 import { ConnectionException } from '../../client/index.ts';
 import { openAfterCommands } from '../../embedded/index.ts';
@@ -28,16 +32,19 @@ const WRITER_PATIENCE_MS = 3_600_000;
 const LEAVE_MS = 6_000;
 const WATCH_MS = 100;
 export const POLL_MS = 50;
-/** A run of a program can cost two: one to give way, and one that its close ends. */
+/**
+ * A program that starts and stops restarts a job twice: when the job gives it the folder, and when
+ * it closes under the job.
+ */
 export const ATTEMPTS_MAX = 10;
 /** The errors of a holder that has closed or died. Over HTTP only their names arrive. */
 const LOST_HOLDER = /^(?:Connection|NoAnswer|OutcomeUnknown|StoreClosed|InterruptedIO)Exception$/;
 
 /** Work has failed because the folder changed hands. A job then begins again. */
-class TurnLost extends ConnectionException {}
+class FolderLost extends ConnectionException {}
 
 /** The job has given way to a command that writes. */
-class TurnYielded extends TurnLost {}
+class FolderYielded extends FolderLost {}
 
 /** Why a job begins again: it has given way to a command, or the folder has changed hands otherwise. */
 export type Restart = 'yielded' | 'lost';
@@ -47,7 +54,7 @@ export const takeAsWriter = <T>(open: () => Promise<T>): Promise<T> =>
   openAfterCommands(open, { isCommand: true });
 
 /** A command's use of a folder, while one process holds it. */
-export class Turn {
+export class FolderUse {
   readonly #ended = new AbortController();
   /** Aborted when a writer needs the folder, or when its holder has gone. */
   readonly ended: AbortSignal = this.#ended.signal;
@@ -58,17 +65,20 @@ export class Turn {
   /** Set while another process holds the folder. */
   #followed: { readonly env: Env; readonly folder: string } | null = null;
 
-  /** Watches a folder that this command holds. It leaves a mark only while another process waits. */
+  /**
+   * Watches a folder that this command holds, and aborts `ended` when a writer needs it. While
+   * another process waits, it leaves a marker file to show that the job makes progress.
+   */
   hold(env: Env, folder: string): void {
-    const look = async (): Promise<TurnLost | null> => {
+    const look = async (): Promise<FolderLost | null> => {
       const isNeeded = await isMarked(folder, 'program');
       if (isNeeded || (this.#hasAdvanced && (await isMarked(folder, 'command'))))
         await setMark(folder, 'progress');
       this.#hasAdvanced = false;
       if (!isNeeded) return null;
       return (await isMarkOfCommand(folder, 'program'))
-        ? new TurnYielded(`a command that writes needed ${folder}`)
-        : new TurnLost(`a program needed ${folder}`);
+        ? new FolderYielded(`a command that writes needed ${folder}`)
+        : new FolderLost(`a program needed ${folder}`);
     };
     // Marks are real files, which a simulation cannot wait for.
     if (!(env.fs instanceof RealFs)) return;
@@ -85,12 +95,14 @@ export class Turn {
     const term = await readTerm(folder).catch(() => null);
     this.#watching = this.#watch(env, async () => {
       const now = await readTerm(folder).catch(() => term);
-      return now !== null && now === term ? null : new TurnLost(`the holder of ${folder} has gone`);
+      return now !== null && now === term
+        ? null
+        : new FolderLost(`the holder of ${folder} has gone`);
     });
   }
 
-  /** `look` returns the reason to end the turn, or null. */
-  async #watch({ timers }: Env, look: () => Promise<TurnLost | null>): Promise<void> {
+  /** `look` returns the reason to end the use, or null. */
+  async #watch({ timers }: Env, look: () => Promise<FolderLost | null>): Promise<void> {
     while (!this.#isClosed) {
       await within(timers, WATCH_MS, new Promise<void>((wake) => (this.#wake = wake)), undefined);
       const reason = this.#isClosed ? null : await look();
@@ -99,8 +111,9 @@ export class Turn {
   }
 
   /**
-   * Returns the result of `work`, which polls the function that it is given. That notes progress,
-   * and stops the work at Ctrl-C or at the end of the turn. Only Ctrl-C throws InterruptedIOException.
+   * Returns the result of `work`, which must poll `isStopped`. Each poll counts as progress, and
+   * returns true after Ctrl-C or once `ended` is aborted. Only Ctrl-C throws
+   * InterruptedIOException.
    */
   async run<T>(
     isInterrupted: () => boolean,
@@ -114,7 +127,7 @@ export class Turn {
     } catch (error) {
       if (isInterrupted()) throw error;
       if (!this.ended.aborted) await this.#expectHolderToLeave(toError(error));
-      throw this.ended.aborted ? this.ended.reason : new TurnLost(toError(error).message);
+      throw this.ended.aborted ? this.ended.reason : new FolderLost(toError(error).message);
     }
   }
 
@@ -196,7 +209,7 @@ export class Patience {
   /** Returns when it is worth trying the lock of another command again. Otherwise throws `locked`. */
   async waitForCommand(locked: HeldInRoleException): Promise<void> {
     const { path, holderPid, role } = locked;
-    // A holder has no name while it comes or goes.
+    // The pid is 0 while a holder is taking or releasing the lock.
     if (!this.#isJob && holderPid !== 0) throw locked;
     this.#announceWait(locked);
     if (this.#isJob && this.#io.env.fs instanceof RealFs) {
@@ -233,10 +246,10 @@ async function letWriterStart({ timers }: Env, folder: string): Promise<void> {
 }
 
 /**
- * Returns the result of the first attempt that does not throw TurnLost. An attempt must undo its
+ * Returns the result of the first attempt that does not throw FolderLost. An attempt must undo its
  * work when it fails. Throws its other errors, and FolderLockedException after the last attempt.
  */
-export async function inTurns<T>(
+export async function withRestarts<T>(
   env: Env,
   folder: string,
   attempt: (restart: Restart | null) => Promise<T>,
@@ -246,8 +259,8 @@ export async function inTurns<T>(
     try {
       return await attempt(restart);
     } catch (error) {
-      if (!(error instanceof TurnLost)) throw error;
-      restart = error instanceof TurnYielded ? 'yielded' : 'lost';
+      if (!(error instanceof FolderLost)) throw error;
+      restart = error instanceof FolderYielded ? 'yielded' : 'lost';
       // A deploy may run any number of commands.
       if (restart === 'lost' && ++count === ATTEMPTS_MAX) {
         throw new FolderLockedException(
