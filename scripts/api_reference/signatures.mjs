@@ -112,7 +112,8 @@ export class Signatures {
    */
   #call(node, name) {
     const flat = (part) => simplify(oneLine(withoutModifiers(this.#text(part, new Map()))));
-    const parameters = node.parameters.map(flat);
+    // A method has such a parameter only to refuse options that it does not take.
+    const parameters = node.parameters.map(flat).filter((one) => one !== '...rest: []');
     const result = flat(node.type);
     const used = [...parameters, result].join(' ').split(/\W+/);
     const types = (node.typeParameters ?? [])

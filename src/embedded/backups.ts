@@ -18,7 +18,7 @@ import type {
   ImportedTable,
 } from '../tools/export/index.ts';
 import type { EmbeddedConnection } from '../core/engine/index.ts';
-import { BACKUPS_CHECKS, withChecks } from '../base/calls/index.ts';
+import { BACKUPS_CHECKS, checkCall } from '../base/calls/index.ts';
 import { machineOf } from '../io/index.ts';
 
 /**
@@ -27,10 +27,6 @@ import { machineOf } from '../io/index.ts';
  * or is stopped leaves its target unchanged; an import may have written some of its cells.
  */
 export class Backups {
-  static {
-    withChecks(this.prototype, BACKUPS_CHECKS);
-  }
-
   readonly #connection: EmbeddedConnection;
 
   /** @internal */
@@ -51,11 +47,12 @@ export class Backups {
    * console.log(tables[0]?.rows); // 2
    * ```
    */
-  export(
+  async export(
     tables: readonly string[] | null,
     out: string,
     options: ExportOptions = {},
   ): Promise<ExportManifest> {
+    checkCall(BACKUPS_CHECKS, 'export', [tables, out, options], this.#connection);
     const connection = this.#connection;
     const engine = connection.engine;
     const env = machineOf(engine.env);
@@ -83,7 +80,11 @@ export class Backups {
    * console.log(await db.table('people_copy').count()); // 2
    * ```
    */
-  import(dir: string | readonly string[], options: ImportOptions = {}): Promise<ImportedTable[]> {
+  async import(
+    dir: string | readonly string[],
+    options: ImportOptions = {},
+  ): Promise<ImportedTable[]> {
+    checkCall(BACKUPS_CHECKS, 'import', [dir, options], this.#connection);
     const connection = this.#connection;
     const engine = connection.engine;
     const env = machineOf(engine.env);
@@ -110,7 +111,8 @@ export class Backups {
    * console.log(kind); // incremental
    * ```
    */
-  create(dest: string, options: BackupOptions = {}): Promise<BackupSummary> {
+  async create(dest: string, options: BackupOptions = {}): Promise<BackupSummary> {
+    checkCall(BACKUPS_CHECKS, 'create', [dest, options], this.#connection);
     const engine = this.#connection.engine;
     return engine.track(async () =>
       summaryOf(await createBackup(limitCalls(engine, dest), dest, options)),
@@ -131,7 +133,8 @@ export class Backups {
    * await shop.close();
    * ```
    */
-  sync(): Promise<void> {
+  async sync(...rest: []): Promise<void> {
+    checkCall(BACKUPS_CHECKS, 'sync', rest, this.#connection);
     return syncBackups(this.#connection);
   }
 
@@ -149,7 +152,8 @@ export class Backups {
    * console.log(await db.table('people_old').exists('ada')); // true
    * ```
    */
-  restore(dest: string, options: RestoreOptions = {}): Promise<RestoreReport> {
+  async restore(dest: string, options: RestoreOptions = {}, ...rest: []): Promise<RestoreReport> {
+    checkCall(BACKUPS_CHECKS, 'restore', [dest, options, ...rest], this.#connection);
     const engine = this.#connection.engine;
     const manager = managerOf(this.#connection);
     return engine.track(() => restoreIntoServer(engine, dest, options, manager));
@@ -169,7 +173,8 @@ export class Backups {
    * console.log(await people.exists('ada')); // true
    * ```
    */
-  fork(dir: string, options: ForkOptions = {}): Promise<ForkReport> {
+  async fork(dir: string, options: ForkOptions = {}): Promise<ForkReport> {
+    checkCall(BACKUPS_CHECKS, 'fork', [dir, options], this.#connection);
     const engine = this.#connection.engine;
     return engine.track(() => forkStore(engine, dir, options));
   }

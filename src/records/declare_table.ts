@@ -34,7 +34,7 @@ import type {
   TypesChange,
 } from '../base/model/index.ts';
 import type { DeclaredTable, Fields, IndexProgress, Indexes, OrderedKey } from './types/index.ts';
-import { naming } from '../base/model/shown_keys.ts';
+import { naming } from '../base/model/table_errors.ts';
 import { DescribedPolicies } from '../base/calls/described_policies.ts';
 import { checkDeclaration } from './declaration_checks.ts';
 import { planExpiry, readExpiryRule } from './expiry/expiry_rule.ts';

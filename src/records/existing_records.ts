@@ -3,10 +3,9 @@
  * would be no record for the program, so each write needs an existing record.
  */
 import { NO_BYTES } from '../base/cell/index.ts';
-import { overriding } from '../io/index.ts';
+import { ifValid, overriding } from '../io/index.ts';
 import { doneOf, toRequest, writesThrough, type Done } from '../base/calls/batch.ts';
-import { findsRecord, partsOf } from '../base/calls/index.ts';
-import { ifValid } from '../base/calls/named_rows.ts';
+import { findsRecord, operationsOf } from '../base/calls/index.ts';
 import { copyArgument } from '../base/model/argument_copy.ts';
 import { ALL_OUTCOMES, batchWith, failed } from '../base/model/conveniences.ts';
 import type {
@@ -75,7 +74,7 @@ async function replaceFound(
   const replacement = toReplacement(operation.replace, operation.values, operation.options);
   const { row } = replacement;
   const work: RowWork = async (tx) => {
-    const { list, backend } = partsOf(tx);
+    const { list, backend } = operationsOf(tx)!;
     backend.checkWrite(replacement);
     const processed = await list.add(true, () => async () => {
       if (!(await findsRecord(backend, row, presence.test))) return false;

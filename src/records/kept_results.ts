@@ -4,7 +4,7 @@ import { withOption } from '../base/model/argument_copy.ts';
 import { normalizeScan } from '../base/model/index.ts';
 import type { PortableTable, Result, ScanOptions, Scanner } from '../base/model/index.ts';
 import { PagedScanner } from '../base/calls/scanner.ts';
-import { shortcutOf } from '../base/calls/transaction_table.ts';
+import { RecordOperations } from '../base/calls/record_operations.ts';
 import { allOf, rowFilterOf } from './value_filters.ts';
 
 type Keeps = ((result: Result) => boolean) | null;
@@ -62,9 +62,8 @@ export function readKept(
   keeps: Keeps,
 ): Promise<Result[]> {
   if (keeps === null) return tx.scan(options);
-  const parts = shortcutOf(tx, 'scan');
   // In a prefix transaction, it matters whether the kept results reach the limit.
-  if (parts !== null) return parts.scan(options, keeps);
+  if (tx instanceof RecordOperations) return tx.scan(options, keeps);
   const { limit } = normalizeScan(options);
   return tx.scan({ ...options, limit: Infinity }).then((all) => all.filter(keeps).slice(0, limit));
 }

@@ -1,6 +1,17 @@
-/** The handle through which typed tables, indexes and watches make calls of their own. */
-import { ownHandle } from '../base/calls/beside_tx.ts';
+/** The tables through which typed tables make their calls. */
+import { BackendTable, PinnedTable, usesBeside } from '../base/calls/index.ts';
+import type { OwnTable, UsesBeside } from '../base/calls/index.ts';
 
-/** Returns the connection's table as an `ownHandle`. Throws what `db.table` throws. */
-export const ownTable = <T extends object>(db: { table(name: string): T }, name: string): T =>
-  ownHandle(db.table(name));
+/** Returns the `OwnTable` of a connection's or a pin's table. */
+export const toOwnTable = <T extends object>(table: T): OwnTable<T> =>
+  (PinnedTable.own(table) as OwnTable<T> | null) ?? BackendTable.own(table);
+
+/** Returns the connection's table as an `OwnTable`. Throws what `db.table` throws. */
+export const ownTable = <T extends object>(
+  db: { table(name: string): T },
+  name: string,
+): OwnTable<T> => BackendTable.own(db.table(name));
+
+/** As `usesBeside`, for a call of the typed table over `table`. */
+export const besideOf = ({ mistakes, name }: OwnTable): UsesBeside | null =>
+  usesBeside(mistakes, name);

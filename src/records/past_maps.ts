@@ -2,12 +2,12 @@
  * Typed reads of a time before a map was declared. The table refuses a family that it did not have
  * then, so such a read is repeated without those families, and finds their maps empty.
  */
+import type { OwnTable, TableBackend } from '../base/calls/index.ts';
 import { StoreException, overriding } from '../io/index.ts';
 import { copyArgument } from '../base/model/argument_copy.ts';
 import { ALL_OUTCOMES, failed } from '../base/model/conveniences.ts';
 import { normalizeScan, splitColumn } from '../base/model/index.ts';
 import type { ReadOptions, Result, ScanOptions, Scanner, Table } from '../base/model/index.ts';
-import type { FoldingTable } from './types/fold.ts';
 import { Groups } from './types/groups.ts';
 import { PagedScanner } from '../base/calls/scanner.ts';
 import type { RecordSchema } from './record_schema.ts';
@@ -16,7 +16,7 @@ const lacksFamily = (error: unknown): boolean =>
   error instanceof StoreException && error.code === 'NoSuchColumnFamilyException';
 
 /** Returns a view of a connection's or pin's table whose reads of the past retry in this way. */
-export function withLaterMapsEmpty(table: Table, { maps }: RecordSchema): Table {
+export function withLaterMapsEmpty(table: OwnTable, { maps }: RecordSchema): OwnTable {
   if (maps.length === 0) return table;
   const isPresent = (options?: ReadOptions): boolean =>
     options?.asOf === undefined && table.put !== undefined;
@@ -47,15 +47,16 @@ export function withLaterMapsEmpty(table: Table, { maps }: RecordSchema): Table 
     });
   };
   const get: Table['get'] = (row, options) => read(row, options, table.get.bind(table), () => null);
-  const store = table as Table & FoldingTable;
-  return overriding(store, {
-    fold: (options, spec) =>
-      read(
-        null,
-        options,
-        (_, range) => store.fold(range!, spec),
-        () => new Groups(spec),
-      ),
+  const { backend } = table;
+  const fold: TableBackend['fold'] = (options, spec) =>
+    read(
+      null,
+      options,
+      (_, range) => backend.fold!(range!, spec),
+      () => new Groups(spec),
+    );
+  return overriding(table, {
+    backend: backend.fold === undefined ? backend : overriding(backend, { fold }),
     get,
     async batch(operations) {
       const gets = operations.map((one) =>

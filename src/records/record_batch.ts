@@ -1,22 +1,19 @@
 /** The calls of a typed table that take a list of operations: `batch` and `mutateRows`. */
+import { besideOf } from './own_table.ts';
 import { equalBytes, mapKeyOf } from '../base/cell/index.ts';
-import { SENT_AFTER } from '../base/calls/described_policies.ts';
+import { BackendTable, type OwnTable } from '../base/calls/index.ts';
 import { failed, sendBatch } from '../base/model/conveniences.ts';
-import {
-  SPLIT_GROUPS,
-  groupLengthOf,
-  type KnowingGroups,
-  type SplitGroups,
-} from '../base/model/descriptors/split_policy.ts';
+import { groupLengthOf, type SplitGroups } from '../base/model/descriptors/split_policy.ts';
 import { IllegalArgumentException, checkOptionNames, requireObject } from '../base/model/index.ts';
 import type { Bytes, Mutation, Operation, OperationOutcome } from '../base/model/index.ts';
 import type { ColumnCodecs } from './types/index.ts';
-import { RecordNotFoundException, mistakesOf, requireArray } from '../base/model/index.ts';
+import { RecordNotFoundException, requireArray } from '../base/model/index.ts';
 import { toRow } from '../base/model/index.ts';
-import type { CheckedCall, MutateRowsResult, RowCondition, Table } from '../base/model/index.ts';
+import type { CheckedCall, MutateRowsResult, RowCondition } from '../base/model/index.ts';
 import type { Result } from '../base/model/index.ts';
 import type { TypedOperation, TypedOutcome } from './types/index.ts';
-import { namingTable, shownKey } from '../base/model/shown_keys.ts';
+import { shownKey } from '../base/model/shown_keys.ts';
+import { namingTable } from '../base/model/table_errors.ts';
 import { exactly, rowOf } from '../base/mutation/index.ts';
 import { needsTransact, parseConditions } from './record_conditions.ts';
 import { remedyFor, type Records } from './records.ts';
@@ -29,7 +26,7 @@ const LISTED_MAX = 5;
 
 /** Returns an outcome for each operation. Throws what `send` throws. */
 export async function runBatch(
-  table: Table,
+  table: OwnTable,
   records: Records,
   operations: readonly TypedOperation<ColumnCodecs, unknown>[],
   send: (operations: Operation[]) => Promise<OperationOutcome[]>,
@@ -55,7 +52,11 @@ interface Step {
 }
 
 /** Unknown members are passed on, for the table to refuse. */
-function toStep(one: TypedOperation<ColumnCodecs, unknown>, table: Table, records: Records): Step {
+function toStep(
+  one: TypedOperation<ColumnCodecs, unknown>,
+  table: OwnTable,
+  records: Records,
+): Step {
   const { schema, reads, writes } = records;
   const step = (operation: object): Step => ({
     operation: { ...one, ...operation } as Operation,
@@ -116,21 +117,23 @@ function decodeOutcome(outcome: OperationOutcome, step: Step): TypedOutcome<Colu
  * there. A write that needs its record adds that to the conditions.
  */
 export async function mutateRecords(
-  table: Table,
+  table: OwnTable,
   records: Records,
   operations: readonly TypedOperation<ColumnCodecs, unknown>[],
   options: { readonly conditions?: unknown } = {},
 ): Promise<MutateRowsResult | bigint | null> {
   const { schema, expiry, indexes } = records;
-  const call = { mistakes: mistakesOf(table), operation: 'mutateRows', table: table.name };
+  const call = { mistakes: table.mistakes, operation: 'mutateRows', table: table.name };
   if (expiry !== null) throw needsTransact(call, "write records with expiry: 'record'");
   if (indexes?.maintained.length) throw needsTransact(call, 'maintain indexes on Apache HBase');
   const tested = parseConditions(call, schema, options);
   const { mutations, rows, changed } = toRowsWrite(call, table, records, operations);
+  besideOf(table)?.write('mutateRows', rows);
   const checking = checkOneGroup(table, records, [...rows, ...tested.map(({ row }) => row)]);
   // A later write would overtake a call that waits here. Only HBase's client promises no order.
-  if (checking !== null && !(SENT_AFTER in table)) await checking;
-  const held = checking && { [SENT_AFTER]: checking };
+  const held = checking && table.backend.sendingAfter?.(checking);
+  if (held === undefined) await checking;
+  const target = held ? BackendTable.over(held, table.mistakes) : table;
   const present = new Map(
     [...changed, ...tested.flatMap(({ row, needsRecord }) => (needsRecord ? [row] : []))].map(
       (row) => [mapKeyOf(row), row],
@@ -143,30 +146,25 @@ export async function mutateRecords(
   const returnsOutcome = options.conditions !== undefined;
   const outcome =
     conditions.length === 0
-      ? { processed: true, tso: await mutateAlways(table, mutations, held) }
-      : await table.mutateRows(mutations, { conditions, ...held });
+      ? { processed: true, tso: await target.mutateRows(mutations) }
+      : await target.mutateRows(mutations, { conditions });
   if (returnsOutcome) return outcome;
   // A caller without conditions does not expect that nothing is written.
   if (!outcome.processed) throw someNotFound(records, changed);
   return outcome.tso;
 }
 
-/** Calls `mutateRows` without conditions. A spy sees options only if the call is held. */
-const mutateAlways = (table: Table, mutations: Mutation[], held: object | null): Promise<bigint> =>
-  table.mutateRows(mutations, ...((held === null ? [] : [held]) as []));
-
 /**
  * Reports rows that a split may separate, after which the call would always fail. If the policy must
  * be fetched, only a strict call waits for it, on the returned promise.
  */
 function checkOneGroup(
-  table: Table,
+  table: OwnTable,
   { schema, indexes, policies }: Records,
   [first, ...others]: readonly Uint8Array[],
 ): Promise<void> | null {
   if (policies === null || first === undefined) return null;
-  const { name } = table;
-  const mistakes = mistakesOf(table);
+  const { name, mistakes } = table;
   let other: Uint8Array | undefined;
   const separates = (groups: SplitGroups): boolean => {
     const length = groupLengthOf(groups, first) ?? Infinity;
@@ -180,7 +178,7 @@ function checkOneGroup(
     mistakes.report('CELLAR_OUTSIDE_PREFIX', text, { table: name, option: 'mutateRows' });
     return null;
   };
-  const present = (table as KnowingGroups)[SPLIT_GROUPS]?.();
+  const present = table.backend.splitGroups?.();
   const holds = present
     ? separates(present)
     : policies.test(schema.table.name, separates, () => indexes!.db.admin.describeTable(name));
@@ -194,10 +192,10 @@ function checkOneGroup(
 /** Returns the mutations of the operations, their rows, and those that must be records already. */
 function toRowsWrite(
   call: CheckedCall,
-  table: Table,
+  table: OwnTable,
   records: Records,
   operations: readonly TypedOperation<ColumnCodecs, unknown>[],
-): { mutations: Mutation[]; rows: Iterable<Uint8Array>; changed: Uint8Array[] } {
+): { mutations: Mutation[]; rows: Uint8Array[]; changed: Uint8Array[] } {
   requireArray(operations, 'operations');
   const written = new Map<string, Uint8Array>();
   const changed: Uint8Array[] = [];
@@ -216,7 +214,7 @@ function toRowsWrite(
     // A call to Apache HBase may wait for the split policy, and the caller may reuse its key meanwhile.
     return own.map((write) => ({ ...write, [MUTATION_KINDS.find((name) => name in write)!]: row }));
   });
-  return { mutations, rows: written.values(), changed };
+  return { mutations, rows: [...written.values()], changed };
 }
 
 /** The store does not say which condition has failed. */

@@ -16,6 +16,7 @@ import type { Cell, CellInput, DeleteSpec, FieldType, PortableTable } from '../b
 import type { MutationOptions, SavedTypes, ValueType } from '../base/model/index.ts';
 import { erasingTtl } from '../base/mutation/index.ts';
 import { columnOfSavedName } from './record_presence.ts';
+import { toOwnTable } from './own_table.ts';
 import { checkTypedTs, checkTypedTtl } from './typed_times.ts';
 
 type CellName = Pick<CellInput, 'family' | 'qualifier'>;
@@ -85,7 +86,7 @@ export class RecordCheck {
    */
   checkTimes(table: PortableTable, cells: readonly CellName[], options: MutationOptions): void {
     const fields = this.#declaredOf(cells);
-    if (fields.length > 0) checkTypedTs(table, options);
+    if (fields.length > 0) checkTypedTs(toOwnTable(table), options);
     if (options.ttl === undefined) return;
     const isGiven = (field: string): boolean => fields.some(({ name }) => name === field);
     for (const { needs } of fields.filter((one) => one.isRequired && this.#expiresAlone(one)))
@@ -145,7 +146,7 @@ export class RecordCheck {
       isOfRow ||
       families.some((family) => declared.includes(family)) ||
       this.#declaredOf(columns.map((one) => splitColumn(one))).length > 0;
-    if (isDeclared && hidesField) checkTypedTs(table, spec);
+    if (isDeclared && hidesField) checkTypedTs(toOwnTable(table), spec);
     const mayCut = isOfRow ? ts !== undefined : families.length > 0;
     if (!mayCut || this.#saved.required.size === 0) return;
     const isDeleted = (cell: Cell): boolean =>

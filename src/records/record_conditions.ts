@@ -21,7 +21,9 @@ interface RowTest {
 }
 
 export const needsTransact = ({ table }: CheckedCall, what: string): Error =>
-  new IllegalArgumentException(`mutateRows on table ${table} cannot ${what}: use transact`);
+  new IllegalArgumentException(`mutateRows on table ${table} cannot ${what}: use transact`, {
+    table,
+  });
 
 /** Returns the test of each condition. Throws IllegalArgumentException. */
 export function parseConditions(
@@ -84,6 +86,7 @@ function absence({ table }: CheckedCall, schema: RecordSchema): Condition {
   if (field !== undefined) return { column: field.column, value: null };
   throw new IllegalArgumentException(
     `mutateRows on table ${table} cannot test exists: false. That needs a declared table without a ttl, and a field that it has always required and whose value is never empty, such as a number or a date: use transact`,
+    { table },
   );
 }
 

@@ -1,11 +1,11 @@
 /** Checks the options of `aggregate`, and turns them into a fold and the read that feeds it. */
+import type { OwnTable } from '../base/calls/index.ts';
 import { hiddenMembersOf } from '../base/model/argument_copy.ts';
 import { BUILT_IN_CODECS, IllegalArgumentException, builtInTypeOf } from '../base/model/index.ts';
 import { checkOptionNames, shown } from '../base/model/index.ts';
-import { FOLD_TYPES, foldListOf } from './types/fold_spec.ts';
-import type { FoldInput, FoldList, FoldSpec } from './types/fold_spec.ts';
-import type { FoldingTable } from './types/fold.ts';
-import type { GroupLists } from './types/groups.ts';
+import { FOLD_TYPES, foldListOf } from '../base/model/fold_spec.ts';
+import type { FoldInput, FoldList, FoldSpec } from '../base/model/fold_spec.ts';
+import type { GroupLists } from '../base/model/fold_spec.ts';
 import { isOrderedKey } from './types/ordered_key.ts';
 import { VALUE_BOUNDS } from './key_range.ts';
 import { isWholeMap, type RecordSchema } from './record_schema.ts';
@@ -58,12 +58,11 @@ export function planTotals(schema: RecordSchema, given: object = {}): TotalsPlan
   };
 }
 
-/** Returns the table if its store can fold this read. Only a client compares documents. */
-export const foldingTableOf = (
-  table: object,
+/** Returns whether the table's store can fold this read. Only a client compares documents. */
+export const canFold = (
+  { backend }: OwnTable,
   { keepsByValue }: { readonly keepsByValue?: boolean },
-): FoldingTable | null =>
-  'fold' in table && keepsByValue !== true ? (table as FoldingTable) : null;
+): boolean => backend.fold !== undefined && keepsByValue !== true;
 
 function inputOf(schema: RecordSchema, list: FoldList, name: unknown): FoldInput {
   const part = schema.part(name, `use ${list} on`);

@@ -1,5 +1,5 @@
 /** Tables whose rows are objects: each property has a column and a codec, and its type is inferred. */
-import { shortLived } from '../io/index.ts';
+import { ifValid, shortLived } from '../io/index.ts';
 import type {
   CheckAndMutateResult,
   GroupTransaction,
@@ -22,7 +22,7 @@ import type {
 import type { TransactTable, WideTransaction } from '../base/model/transactions.ts';
 import { checkOptionNames, requireObject, toArgumentBytes } from '../base/model/values.ts';
 import type { OrderedKey } from './types/ordered_key.ts';
-import { RECORD_WRITERS, type RecordChange } from '../base/model/saved_types/record_encoder.ts';
+import type { RecordChange } from '../base/model/saved_types/record_encoder.ts';
 import type { TypedSource, TypedTable, TypedView } from './types/typed_api.ts';
 import type { ColumnCodecs } from './types/typed_requests.ts';
 import type { TypedTransaction } from './types/typed_transaction.ts';
@@ -37,20 +37,17 @@ import { mutateRecords, runBatch } from './record_batch.ts';
 import { tableReader, transactionReader } from './record_reader.ts';
 import { RecordSchema } from './record_schema.ts';
 import { recordsOf, type Records } from './records.ts';
-import { checkTypedTs } from './typed_times.ts';
+import { checkTypedTs, type KnowingTime } from './typed_times.ts';
 import { exactly } from '../base/mutation/index.ts';
-import { mistakesOf } from '../base/model/mistakes.ts';
-import { naming, namingAsync, namingTable, noteKey } from '../base/model/shown_keys.ts';
-import { followView, ownHandle } from '../base/calls/beside_tx.ts';
-import { checkSelectorsIn } from '../base/calls/selectors.ts';
+import { naming, namingAsync, namingTable } from '../base/model/table_errors.ts';
+import { BackendTable, checkDelete, checkSelectorsIn, isBareTarget } from '../base/calls/index.ts';
+import { operationsOf, requireOperations, toRequest, withSummary } from '../base/calls/index.ts';
+import type { GuardedWrite, OwnTable } from '../base/calls/index.ts';
 import { namingOperation } from '../base/calls/watched_promise.ts';
-import { withSummary } from '../base/calls/summary.ts';
-import { checkDelete } from '../base/calls/table_methods.ts';
-import { IS_WHOLE_KEY, isBareTarget } from '../base/calls/transact_options.ts';
-import { PARTS, WRITE_IF_FOUND, partsOf, shortcutOf } from '../base/calls/transaction_table.ts';
-import type { GuardedWrite, GuardingTable } from '../base/calls/index.ts';
+import { besideOf, toOwnTable } from './own_table.ts';
 
 const OPTION_NAMES: ReadonlySet<string> = new Set(['key']);
+const FINDING = 'check that a record exists';
 
 /**
  * Returns a view of a table that encodes and decodes these columns, and reads no others. The table
@@ -88,18 +85,21 @@ type TableMethods = Methods<
 >;
 
 /** Returns a typed table. */
-export function tableView(table: Table, records: Records): TableMethods {
+export function tableView(raw: Table, records: Records): TableMethods {
   const { schema, indexes } = records;
-  const writable = (): Table => writableTable(table, records);
-  noteKey(table, schema.table);
+  const table = toOwnTable(raw);
+  const writable = (): OwnTable => writableTable(table, records);
+  table.backend.noteKey?.(schema.table);
   const named = <T>(call: () => Promise<T>): Promise<T> => namingAsync(schema.table, call);
   const view: TableMethods = {
-    ...tableReader(table, records),
+    ...tableReader(raw, table, records),
     ...rowWriter(table, records),
     deleteRange: (range, ...rest: []) =>
       named(() => {
         refuseUnsetBounds(range);
-        return writable().deleteRange(schema.toRange(range)!, ...rest);
+        const rows = schema.toRange(range)!;
+        besideOf(table)?.deleteRange(rows);
+        return writable().deleteRange(rows, ...rest);
       }),
     batch: (operations, options) =>
       named(() =>
@@ -121,17 +121,17 @@ export function tableView(table: Table, records: Records): TableMethods {
       return saveColumnTypes(admin, table.name, new Map(), schema.types());
     },
   };
-  followView(view, table, schema);
   withSummary(view, 'TypedTable', () => ({ name: table.name, fields: [...schema.fields.keys()] }));
   return view;
 }
 
 /** Returns the writes of one record. Those with a fast path are not async, which would cost further promises. */
-function rowWriter(table: Table, records: Records): Pick<TableMethods, WriteName> {
+function rowWriter(table: OwnTable, records: Records): Pick<TableMethods, WriteName> {
   const { schema, reads, writes } = records;
   const isPlain = records.expiry === null && records.omitted === null;
-  const writeRecord = isPlain ? RECORD_WRITERS.get(table)?.(table) : undefined;
-  const changes = writeRecord && changesOf(records);
+  const { backend } = table;
+  const changes = isPlain && backend.tryRecord !== undefined ? changesOf(records) : null;
+  const rowOf = rowToWrite.bind(null, table, schema);
   const writable = (options?: MutationOptions): Table =>
     writableTable(table, records, options?.ttl !== undefined);
   const named = <T>(call: () => Promise<T>): Promise<T> => namingAsync(schema.table, call);
@@ -141,10 +141,11 @@ function rowWriter(table: Table, records: Records): Pick<TableMethods, WriteName
     put(row, values, options) {
       try {
         const target = writable(options);
-        const key = schema.row(row);
+        const key = rowOf('put', row);
         if (options !== undefined) checkTypedTs(table, options);
         const record = writes.ranked(values);
-        const commit = record && options === undefined ? writeRecord?.(key, record) : null;
+        const commit =
+          record && isPlain && options === undefined ? backend.tryRecord?.(key, record) : null;
         if (commit) return commit;
         return whenNamed(
           target.put(key, record?.toValues() ?? writes.putting(values), writes.options(options)),
@@ -155,9 +156,9 @@ function rowWriter(table: Table, records: Records): Pick<TableMethods, WriteName
     },
     update(given, values, options) {
       try {
-        const row = schema.row(given);
+        const row = rowOf('update', given);
         const record = changes && options === undefined ? writes.rankedUpdate(values) : null;
-        const commit = record && writeRecord!(row, record, changes!.update);
+        const commit = record && backend.tryRecord!(row, record, changes!.update);
         if (commit) return commit;
         // The encoded values are passed on, so that a program's codec runs once.
         const action = record
@@ -170,9 +171,9 @@ function rowWriter(table: Table, records: Records): Pick<TableMethods, WriteName
     },
     replace(given, values, options) {
       try {
-        const [target, row] = [writable(), schema.row(given)];
+        const [target, row] = [writable(), rowOf('replace', given)];
         const record = changes && options === undefined ? writes.rankedReplace(values) : null;
-        const commit = record && writeRecord!(row, record, changes!.replace);
+        const commit = record && backend.tryRecord!(row, record, changes!.replace);
         if (commit) return commit;
         const cells = record?.toValues() ?? writes.replacing(values);
         return whenNamed(target.replace(row, cells, writes.replaceOptions(options)));
@@ -181,18 +182,25 @@ function rowWriter(table: Table, records: Records): Pick<TableMethods, WriteName
       }
     },
     delete: (row, ...rest) =>
-      named(() => writable().delete(schema.row(row), deleteSpecOf(table, records, rest))),
+      named(() => writable().delete(rowOf('delete', row), deleteSpecOf(table, records, rest))),
     increment: (given, record, givenOptions) =>
       named(async () => {
         checkTypedTs(table, givenOptions);
         const options = writes.options(exactly(givenOptions));
-        const [row, amounts] = [schema.row(given), writes.amounts(record, options)];
+        const [row, amounts] = [rowOf('increment', given), writes.amounts(record, options)];
         const { result } = await (records.guardsIncrement
           ? changeRecord(writable(options), records, row, [{ increment: row, amounts, options }])
           : writable(options).increment(row, amounts, options));
         return reads.toStored(result);
       }),
   };
+}
+
+/** Returns the row of a key, and notes its write. */
+function rowToWrite(table: OwnTable, schema: RecordSchema, method: WriteName, key: unknown): Bytes {
+  const row = schema.row(key);
+  besideOf(table)?.write(method, [row]);
+  return row;
 }
 
 /** Throws RecordNotFoundException if the row is no record. */
@@ -217,15 +225,16 @@ const changesOf = ({ kind }: Records): Record<'update' | 'replace', RecordChange
   };
 
 function sendBatch(
-  table: Table,
+  table: OwnTable,
   records: Records,
   operations: readonly Operation[],
 ): Promise<OperationOutcome[]> {
-  // The views for indexes and deadlines would report each operation only when it runs.
-  checkSelectorsIn(
-    { mistakes: mistakesOf(table), operation: 'batch', table: table.name },
-    operations,
+  besideOf(table)?.requests(
+    'batch',
+    operations.flatMap((one) => ifValid(() => [toRequest(one)]) ?? []),
   );
+  // The views for indexes and deadlines would report each operation only when it runs.
+  checkSelectorsIn({ mistakes: table.mistakes, operation: 'batch', table: table.name }, operations);
   const hasTtl = records.isOnHBase && operations.some(givesTtl);
   const target = withLaterMapsEmpty(writableTable(table, records, hasTtl), records.schema);
   return target.batch(operations, ALL_OUTCOMES);
@@ -237,116 +246,124 @@ const givesTtl = (one: Operation): boolean =>
     : isErasingTtl((one as { options?: MutationOptions }).options?.ttl);
 
 function transactOn(
-  table: Table,
+  table: OwnTable,
   records: Records,
   ...[given, work, options]: Parameters<TableMethods['transact']>
 ): Promise<unknown> {
   try {
-    const target = targetOf(records.schema, given);
+    const [target, isWholeKey] = targetOf(records.schema, given);
     checkWritable(table);
     // The table refuses work that is no function.
     if (typeof work !== 'function') return table.transact(target, work, options);
     const typed = (tx: GroupTransaction): Promise<unknown> =>
       work(transactionView(tx, records) as Transaction);
-    return table.transact(target, typed, options);
+    return BackendTable.transactTyped(table, target, typed, options, isWholeKey);
   } catch (error) {
     return Promise.reject(namingTable(records.schema.table, error));
   }
 }
 
 /** Returns the target with its key encoded. The table checks its members. */
-function targetOf(schema: RecordSchema, given: unknown): TransactTarget {
+function targetOf(schema: RecordSchema, given: unknown): [TransactTarget, isWholeKey: boolean] {
   const { key } = schema;
-  if (isBareTarget(given)) return schema.bound(given, 'start');
+  if (isBareTarget(given)) return [schema.bound(given, 'start'), false];
   const { prefix, region } = given as { prefix?: readonly unknown[]; region?: string };
   if (key === undefined || prefix === undefined || region !== undefined)
-    return given as TransactTarget;
-  const target = { ...(given as object), prefix: key.prefix(prefix) };
-  return prefix.length < key.parts.length
-    ? target
-    : Object.assign(target, { [IS_WHOLE_KEY]: true });
+    return [given as TransactTarget, false];
+  return [{ ...(given as object), prefix: key.prefix(prefix) }, prefix.length >= key.parts.length];
 }
 
 /** Returns the checked spec of a delete. The views for indexes and deadlines may not pass it on. */
 function deleteSpecOf(
-  table: object,
-  { writes }: Records,
-  [given, ...rest]: readonly [spec?: DeleteSpec | undefined, ...unknown[]],
+  table: Pick<OwnTable, 'mistakes'> & KnowingTime,
+  { schema, writes }: Records,
+  [given, surplus]: readonly [spec?: DeleteSpec | undefined, ...unknown[]],
 ): DeleteSpec | undefined {
   const spec = writes.deleteSpec(given);
-  const call = { mistakes: mistakesOf(table), operation: 'delete', table: (table as Table).name };
-  checkDelete(call, [null, spec, ...rest]);
+  checkDelete(
+    { mistakes: table.mistakes, operation: 'delete', table: schema.table.name },
+    spec,
+    surplus,
+  );
   checkTypedTs(table, spec);
   return spec;
 }
 
 function checkWritable(table: Table): void {
   if (table.put === undefined)
-    throw new IllegalArgumentException(`Cannot write to table ${table.name} through a pin`);
+    throw new IllegalArgumentException(`Cannot write to table ${table.name} through a pin`, {
+      table: table.name,
+    });
 }
 
 /** Returns the table whose writes keep indexes and deadlines. Throws IllegalArgumentException on a pin. */
-function writableTable(table: Table, records: Records, hasTtl: boolean = false): Table {
+function writableTable(table: OwnTable, records: Records, hasTtl: boolean = false): OwnTable {
   checkWritable(table);
   const { presence, indexes } = records;
   // Apache HBase erases no overwritten value by itself.
   const erases = hasTtl && records.isOnHBase && records.expiry === null;
   const maintained =
     indexes !== null && (erases || indexes.maintained.length > 0)
-      ? withMaintainedWrites(ownHandle(table), indexes, () => presence.needs)
+      ? withMaintainedWrites(table, indexes, () => presence.needs)
       : table;
   const writer = writerOf(records);
-  const whole = writer === null ? maintained : withRecordExpiry(ownHandle(maintained), writer);
-  return records.omitted === null ? whole : withoutCreation(ownHandle(whole), records);
+  const whole = writer === null ? maintained : withRecordExpiry(maintained, writer);
+  return records.omitted === null ? whole : withoutCreation(whole, records);
 }
 
 /** Reports errors as `transactionReader` does. */
 function transactionView(raw: GroupTransaction, records: Records): Methods<Transaction, WriteName> {
   const { schema, writes, indexes, writeKind: kind } = records;
   const { table } = schema;
+  const operations = operationsOf(raw);
+  const own = operations ?? toOwnTable(raw);
   const writer = writerOf(records);
-  const whole = writer === null ? raw : expiringTransaction(raw, writer);
+  const whole = writer === null ? own : expiringTransaction(own, writer);
   const tx = indexes?.maintained.length ? withoutIndexedWrites(whole, indexes) : whole;
+  const fast = tx === own ? operations : null;
+  const rowOf = (key: unknown): Bytes => {
+    const row = schema.row(key);
+    operations?.uses?.write('transact', [row], table.keyParts);
+    return row;
+  };
   // V8 adds properties one by one several times as fast as it copies them.
-  const view = transactionReader(raw, records) as Methods<Transaction, WriteName>;
+  const view = transactionReader(raw, own, records) as Methods<Transaction, WriteName>;
   view.put = shortLived((given, values, options) =>
     naming(table, () => {
-      if (options !== undefined) checkTypedTs(raw, options);
-      const row = rowToWrite(raw, records, given);
-      const parts = options === undefined && tx === raw ? shortcutOf(raw, 'put') : null;
-      const record = kind && parts && writes.ranked(values);
+      if (options !== undefined) checkTypedTs(own, options);
+      const row = requireRecord(own, records, rowOf(given));
+      const record = kind && fast && options === undefined ? writes.ranked(values) : null;
       if (record === null) tx.put(row, writes.putting(values), writes.options(options));
-      else parts!.putRecord(row, kind!, record);
+      else fast!.putRecord(row, kind!, record);
     }),
   );
   view.update = shortLived((given, values, options) =>
     namingOperation(table, () => {
-      const row = schema.row(given);
-      const isPlain = options === undefined && tx === raw && PARTS in raw;
-      const record = kind && isPlain ? writes.rankedUpdate(values) : null;
-      if (record !== null) return partsOf(raw).updateRecord(row, kind!, record);
+      const row = rowOf(given);
+      const record = kind && fast && options === undefined ? writes.rankedUpdate(values) : null;
+      if (record !== null) return fast!.updateRecord(row, kind!, record);
       return writeIfFound(tx, records, row, writes.updating(row, values, options));
     }),
   );
   view.replace = shortLived((row, values, options) =>
     naming(table, () =>
       tx.replace(
-        rowToWrite(raw, records, row),
+        requireRecord(own, records, rowOf(row)),
         writes.replacing(values),
         writes.replaceOptions(options),
       ),
     ),
   );
   view.delete = shortLived((row, ...rest) =>
-    naming(table, () => tx.delete(schema.row(row), deleteSpecOf(raw, records, rest))),
+    naming(table, () => tx.delete(rowOf(row), deleteSpecOf(own, records, rest))),
   );
   view.increment = shortLived((given, record, givenOptions) =>
     namingOperation(table, () => {
-      checkTypedTs(raw, givenOptions);
+      checkTypedTs(own, givenOptions);
       const options = writes.options(exactly(givenOptions));
-      const [row, amounts] = [schema.row(given), writes.amounts(record, options)];
-      const own = typeof row === 'string' ? row : Buffer.from(toArgumentBytes(row, 'Row'));
-      const decodeSums = (sums: bigint[]): unknown => writes.toSums(own, amounts, sums);
+      const [row, amounts] = [rowOf(given), writes.amounts(record, options)];
+      const key = typeof row === 'string' ? row : Buffer.from(toArgumentBytes(row, 'Row'));
+      const decodeSums = (sums: bigint[]): unknown => writes.toSums(key, amounts, sums);
       if (!records.guardsIncrement)
         return tx
           .increment(row, amounts, options)
@@ -355,16 +372,13 @@ function transactionView(raw: GroupTransaction, records: Records): Methods<Trans
       return writeIfFound(tx, records, row, mutations, decodeSums);
     }),
   );
-  followView(view, raw as TransactTable, schema);
   return view;
 }
 
 /** Returns the row of a put or replace. If that must not create its record, the transaction fails without one. */
-function rowToWrite(tx: GroupTransaction, records: Records, key: unknown): Bytes {
-  const row = records.schema.row(key);
-  if (records.omitted === null) return row;
-  const found = writeIfFound(tx, records, row, []);
-  partsOf(tx).list.require(found);
+function requireRecord(tx: GroupTransaction, records: Records, row: Bytes): Bytes {
+  if (records.omitted !== null)
+    requireOperations(tx, FINDING).list.require(writeIfFound(tx, records, row, []));
   return row;
 }
 
@@ -377,11 +391,7 @@ function writeIfFound(
 ): Promise<unknown> {
   // This throws for the invalid name.
   if (kind === null) normalizeRead({ columns: schema.columns });
-  if (WRITE_IF_FOUND in tx)
-    return (tx as GuardingTable)[WRITE_IF_FOUND]({ row, kind: kind!, mutations, decodeSums });
-  throw new IllegalArgumentException(
-    "Cannot check that a record exists through a wrapper: use the transaction's own table",
-  );
+  return requireOperations(tx, FINDING).writeIfFound({ row, kind: kind!, mutations, decodeSums });
 }
 
 const writerOf = ({ presence, indexes, expiry, omitted }: Records): ExpiringWriter | null =>

@@ -1,22 +1,22 @@
 /** The `ts` and the `ttl` of a typed write, which could each part a value from its record. */
 import { LATEST } from '../base/cell/index.ts';
-import { PARTS, partsOf } from '../base/calls/transaction_table.ts';
 import { IllegalArgumentException, toTimestamp } from '../base/model/index.ts';
 import type { Timestamp } from '../base/model/index.ts';
-import { AHEAD_MS_MAX, NOW_MS, type KnowingTime } from '../base/model/times.ts';
+import { AHEAD_MS_MAX } from '../base/model/times.ts';
 
-/**
- * Throws IllegalArgumentException for a `ts` over a second ahead of the clock of `table`, which is
- * that of a connection or of a transaction.
- */
+/** The own table of a connection or of a transaction. That of a program's wrapper has no clock. */
+export interface KnowingTime {
+  readonly backend: { nowMs?(): number };
+}
+
+/** Throws IllegalArgumentException for a `ts` over a second ahead of the clock of `table`. */
 export function checkTypedTs(
-  table: object,
+  table: KnowingTime,
   options: { readonly ts?: Timestamp } | undefined,
 ): void {
   if (options?.ts === undefined) return;
   const ts = toTimestamp(options.ts, 'ts');
-  const nowMs =
-    PARTS in table ? partsOf(table).backend.nowMs() : (table as KnowingTime)[NOW_MS]?.();
+  const nowMs = table.backend.nowMs?.();
   if (nowMs === undefined || ts === LATEST || ts <= nowMs + AHEAD_MS_MAX) return;
   throw new IllegalArgumentException(
     `The ts ${ts} is ahead of the clock by ${Math.round(Number(ts) - nowMs)} ms, so later writes of the record would be lost: omit ts, and keep that time in a field`,

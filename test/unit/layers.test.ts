@@ -212,7 +212,9 @@ describe('layers', () => {
     expect(steps.length).toBeGreaterThan(10);
     const missing = steps.filter(
       ([, type, method, file]) =>
-        !new RegExp(`class ${type}\\b[^]*\\n  (?:async )?#?${method}\\(`).test(codeOf(file!)),
+        !new RegExp(`class ${type}\\b[^]*\\n  (?:async |readonly )?#?${method}[(:]`).test(
+          codeOf(file!),
+        ),
     );
     expect(missing.map(([row]) => row)).toEqual([]);
   });
@@ -304,7 +306,7 @@ describe('layers', () => {
     expect(new Set(outside.map(({ target }) => target))).toEqual(new Set(['index.ts']));
   });
 
-  test('typed tables make their own calls through a handle that is never followed', () => {
+  test('typed tables make their own calls through an OwnTable', () => {
     const files = filesIn('records');
     const opening = matching(files, /\bdb\.table\(/).map((file) => file.split('/').at(-1));
     // The first opens the table that the program gets.

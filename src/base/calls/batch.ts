@@ -30,6 +30,13 @@ export function toRequest(operation: Operation): BatchRequest {
   if ('get' in operation) {
     return { kind: 'get', row: ownRow(operation.get), ...toRead(operation.options) };
   }
+  return toWriteRequest(operation);
+}
+
+export type WriteOperation = Exclude<Operation, { get: unknown }>;
+
+/** As `toRequest`, for an operation whose members need no check. */
+export function toWriteRequest(operation: WriteOperation): WriteRequest {
   if ('replace' in operation)
     return toReplace(operation.replace, operation.values, operation.options);
   if ('mutateRow' in operation) return toRowWrite(operation.mutateRow, operation.mutations);

@@ -1,50 +1,45 @@
 /**
  * The checks for probable mistakes and unknown options that run before a public method, with one
- * table for each interface. Every kind of connection uses the same tables; table_methods.ts has that
- * of tables.
+ * list for each interface. Every kind of connection uses the same lists. A table's are in table.ts.
  */
-import { toError } from '../../io/index.ts';
 import { refuseOptions, mistakesOf } from '../model/index.ts';
 import type { Admin, CheckedCall, Transactions, XaResource } from '../model/index.ts';
 import { CHANGES_OPTIONS } from './changes.ts';
 import { checkSelector, checkSelectorsIn } from './selectors.ts';
-import { wrapMethods } from './wrap_methods.ts';
-import type { Around } from './wrap_methods.ts';
 
 /** Throws IllegalArgumentException, or reports to the call's `mistakes`. */
 export type CallCheck = (call: CheckedCall, args: readonly unknown[]) => void;
 /** Null for a method that needs no check here, because it refuses every unknown option itself. */
 export type CallChecks<Name extends string = string> = Readonly<Record<Name, CallCheck | null>>;
 
-/**
- * Makes the methods of `target`, an object or a prototype, run their checks first, and returns it.
- * A call reports as `owner` does, by default as its receiver does.
- */
-export const withChecks = <T extends object>(target: T, checks: CallChecks, owner?: object): T =>
-  wrapMethods(target, checks, (check, name) => check && checking(check, name, target, owner));
+type Method = (...args: unknown[]) => unknown;
 
-/** Returns the step that runs `check` before a method of `target`, and rejects if that throws. */
-export const checking =
-  (check: CallCheck, operation: string, target: object, owner?: object): Around =>
-  (method, given, args) => {
-    const self: { name?: string } = given ?? target;
-    try {
-      check({ mistakes: mistakesOf(owner ?? self), operation, table: self.name }, args);
-    } catch (error) {
-      return Promise.reject(toError(error));
-    }
-    return method.apply(given, args);
-  };
+/** Runs the check of the method `operation`. It reports as `owner` does. */
+export function checkCall<Name extends string>(
+  checks: CallChecks<Name>,
+  operation: Name,
+  args: readonly unknown[],
+  owner: object,
+): void {
+  checks[operation]?.({ mistakes: mistakesOf(owner), operation }, args);
+}
 
-/**
- * Makes methods that return no promise throw IllegalArgumentException for options, which they do not
- * take. `counts` has the number of each one's arguments.
- */
-export const withoutOptions = (target: object, counts: Readonly<Record<string, number>>): void =>
-  void wrapMethods(target, counts, (count, name) => (method, self, args) => {
-    refuseOptions(name, args[count]);
-    return method.apply(self, args);
-  });
+/** Returns an object whose methods run their checks, and then those of `target`. */
+export function checkedView<T extends object>(target: T, checks: CallChecks, owner: object): T {
+  const methods = target as Record<string, Method>;
+  const view = { ...methods };
+  for (const name in checks) {
+    if (!(name in target)) continue;
+    // The key names the function, for stack traces.
+    Object.assign(view, {
+      async [name](...args: unknown[]) {
+        checkCall(checks, name, args, owner);
+        return methods[name]!(...args);
+      },
+    });
+  }
+  return view as T;
+}
 
 /** Returns the check of the options at `index`. */
 const optionsAt =
@@ -91,26 +86,6 @@ export const ADMIN_CHECKS: CallChecks<keyof Admin> = {
 /** Checks the options of `changes`, which returns no promise. */
 export const checkChanges = (options: unknown): void =>
   refuseOptions('changes', options, CHANGES_OPTIONS);
-
-/** `close` has none, because hooks and events call it with objects of their own. */
-export const CONNECTION_CHECKS: CallChecks = {
-  tso: optionsAt(0),
-  sync: optionsAt(0),
-  listPins: optionsAt(0),
-  setAddress: optionsAt(1),
-  files: optionsAt(1),
-  regions: optionsAt(1),
-  openSnapshot: optionsAt(1),
-  releasePin: optionsAt(1),
-  setKnob: optionsAt(2, ['keep']),
-};
-
-/** For a connection whose `status` and `knobs` return promises. */
-export const REMOTE_CHECKS: CallChecks = {
-  ...CONNECTION_CHECKS,
-  status: optionsAt(0),
-  knobs: optionsAt(0),
-};
 
 /** A handle passes its option `seq` on. */
 const checkLoad: CallCheck = (call, [, , operations, options]) => {

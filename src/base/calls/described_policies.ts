@@ -7,12 +7,6 @@ import { splitGroupsOf, tenantLengthOf } from '../model/descriptors/split_policy
 import type { SplitGroups } from '../model/descriptors/split_policy.ts';
 import type { TableSchema } from '../model/index.ts';
 
-/**
- * A table that has this member takes it as an option of `mutateRows`, with a promise. The call keeps its
- * place among the connection's calls, is sent when that resolves, and fails unsent if it rejects.
- */
-export const SENT_AFTER: unique symbol = Symbol('sent after');
-
 /** Transactions share a read, so the limits of none of them apply to it. */
 const LIMITS: Limits = { timeoutMs: 5000, signal: undefined };
 

@@ -4,7 +4,6 @@ import {
   IllegalArgumentException,
   READ_DEFAULT,
   SnapshotTooOld,
-  forExistence,
   normalizeRead,
   normalizeScan,
   requireArray,
@@ -38,12 +37,6 @@ export function toRead(options: ReadOptions | undefined): ReadRequest {
   const spec = normalizeRead(options);
   if (spec.families === null) refuseEmptyColumns(options);
   return { spec, asOf: copyArgument(options.asOf) };
-}
-
-/** Returns the request for the options of `exists`. */
-export function toExists(options: ReadOptions | undefined): ReadRequest {
-  const { spec, asOf } = toRead(options);
-  return { spec: forExistence(spec), asOf };
 }
 
 /** Returns the request for the options of `scan` or `count`. */
@@ -88,6 +81,16 @@ export function checkExplainTarget(target: ExplainTarget): ExplainTarget {
   throw new IllegalArgumentException(
     `what to explain is { get: row, options } or { scan: options }, not ${shown(target)}`,
   );
+}
+
+/** The read to explain. That of a get has a row. */
+export type ExplainRequest = (ReadRequest & { readonly row: Uint8Array }) | ScanRequest;
+
+/** Returns the request of `explain`. */
+export function toExplain(given: ExplainTarget): ExplainRequest {
+  const target = checkExplainTarget(given);
+  if ('scan' in target) return toScan(target.scan);
+  return { row: ownRow(target.get), ...toRead(target.options) };
 }
 
 /**

@@ -4,7 +4,7 @@
  * throw IllegalArgumentException.
  */
 import { isDate } from '../../io/index.ts';
-import { IllegalArgumentException } from '../model/index.ts';
+import { IllegalArgumentException, refuseOptions } from '../model/index.ts';
 import type { CheckedCall } from '../model/index.ts';
 import { DELETE_LISTS } from '../mutation/index.ts';
 
@@ -28,6 +28,7 @@ export function checkSelector(
   const value = Array.isArray(options[option]) ? 'empty' : String(options[option]);
   throw new IllegalArgumentException(
     `The option ${option} of ${operation}${onTable(table)} is ${value}, which would ${effect}: give it a value, skip the call, or omit the option if you mean that`,
+    { table },
   );
 }
 
@@ -35,8 +36,14 @@ export function checkSelector(
 const isFilledCollection = (value: unknown): boolean =>
   isObject(value) && Symbol.iterator in value && Number(Reflect.get(value, 'size')) > 0;
 
+/** Checks the arguments after the row of a delete. */
+export function checkDelete(call: CheckedCall, spec: unknown, surplus: unknown): void {
+  refuseOptions(call.operation, surplus);
+  checkDeleteSpec(call, spec);
+}
+
 /** Also refuses columns in a Set, which would delete the whole row. */
-export function checkDeleteSpec(call: CheckedCall, spec: unknown): void {
+function checkDeleteSpec(call: CheckedCall, spec: unknown): void {
   if (!isObject(spec)) return;
   if (isFilledCollection(spec))
     throw new IllegalArgumentException('delete takes { columns: [...] }, not a Set or a Map');
@@ -45,6 +52,7 @@ export function checkDeleteSpec(call: CheckedCall, spec: unknown): void {
     if (!mistakes.isOwnCall) return;
     throw new IllegalArgumentException(
       `The option spec of ${operation}${onTable(table)} is a Date, a promise or an empty collection, which would delete the whole row: write { ts } or { columns: [...] }`,
+      { table },
     );
   }
   // The delete itself refuses null.

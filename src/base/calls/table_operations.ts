@@ -10,6 +10,7 @@ import {
 } from '../model/index.ts';
 import type { Bytes, Condition, Mutation, ReadOptions, ReadSpec } from '../model/index.ts';
 import type { ReplaceOptions, Result, ScanOptions, SteadyReads } from '../model/index.ts';
+import type { Amounts, DeleteSpec, IncrementOptions, PutOptions } from '../model/index.ts';
 import type { Mistakes, TimeRangeSpec, Values } from '../model/index.ts';
 import { comparisonHolds } from '../mutation/condition.ts';
 import {
@@ -29,11 +30,16 @@ import { scanInTransaction } from './prefix_scan.ts';
 import type { PrefixScope, TransactScan } from './prefix_scan.ts';
 import { allOf, existsIn, isFound } from './transaction_backend.ts';
 import type { TransactionBackend } from './transaction_backend.ts';
+import type { RowUses } from './work_uses.ts';
 
 /** Its methods are those of `TransactTable`, unless they say otherwise. */
 export class TableOperations {
+  readonly name: string;
   readonly list: OperationList;
   readonly backend: TransactionBackend;
+  readonly mistakes: Mistakes;
+  /** Set in a test, for the tables above to note the program's calls. */
+  uses: RowUses | null = null;
   readonly #prefix: PrefixScope | null;
   readonly #guard: PrefixGuard | null;
   readonly #unguarded: TransactionBackend;
@@ -45,14 +51,16 @@ export class TableOperations {
     prefix: PrefixScope | null,
     mistakes: Mistakes,
   ) {
+    this.name = backend.name;
     this.list = list;
+    this.mistakes = mistakes;
     this.#guard = prefix && guardPrefix(list, backend, prefix, mistakes);
     this.#unguarded = backend;
     this.backend = this.#guard ?? backend;
     this.#prefix = prefix;
   }
 
-  get(given: Bytes, options: ReadOptions | undefined): Promise<Result | null> {
+  get(given: Bytes, options?: ReadOptions): Promise<Result | null> {
     return this.list.add(false, () => {
       const row = ownRow(given);
       const spec = readable(toRead(options).spec);
@@ -60,7 +68,7 @@ export class TableOperations {
     });
   }
 
-  exists(given: Bytes, options: ReadOptions | undefined): Promise<boolean> {
+  exists(given: Bytes, options?: ReadOptions): Promise<boolean> {
     return this.list.add(false, () => {
       const row = ownRow(given);
       const spec = readable(toRead(options).spec);
@@ -69,7 +77,7 @@ export class TableOperations {
   }
 
   /** For `keeps`, see `TransactScan`. */
-  scan(options: ScanOptions | undefined, keeps: TransactScan['keeps']): Promise<Result[]> {
+  scan(options?: ScanOptions, keeps: TransactScan['keeps'] = null): Promise<Result[]> {
     const reach = this.#guard?.reachOfScans();
     // A scan that waits for the split policy must not see the writes after it.
     return this.list.add(reach instanceof Promise, () => {
@@ -112,8 +120,15 @@ export class TableOperations {
     });
   }
 
-  /** Adds a put or a delete. */
-  write(given: Mutation): void {
+  put(row: Bytes, values: Values, options?: PutOptions): void {
+    this.#write({ put: row, values, options });
+  }
+
+  delete(row: Bytes, spec?: DeleteSpec): void {
+    this.#write({ delete: row, spec });
+  }
+
+  #write(given: Mutation): void {
     this.list.checkRunning();
     const mutation = this.checkedWrite(given);
     this.addBlind(() => this.backend.write(mutation));
@@ -124,7 +139,7 @@ export class TableOperations {
     else this.list.addBlind(write);
   }
 
-  replace(row: Bytes, values: Values, options: ReplaceOptions | undefined): void {
+  replace(row: Bytes, values: Values, options?: ReplaceOptions): void {
     const { list, backend } = this;
     list.checkRunning();
     const replacement = toReplacement(row, values, options);
@@ -138,8 +153,16 @@ export class TableOperations {
     list.require(list.add(!backend.keepsOrder, () => () => backend.replace(replacement)));
   }
 
+  increment(row: Bytes, amounts: Amounts, options?: IncrementOptions): Promise<never> {
+    return this.#change({ increment: row, amounts, options }, amounts, toSum);
+  }
+
+  append(row: Bytes, values: Values, options?: IncrementOptions): Promise<never> {
+    return this.#change({ append: row, values, options }, values, (value) => value);
+  }
+
   /** Adds an increment or an append of these `cells`. `map` converts each new value. */
-  change(given: Mutation, cells: object, map: (value: Uint8Array) => unknown): Promise<never> {
+  #change(given: Mutation, cells: object, map: (value: Uint8Array) => unknown): Promise<never> {
     const { list, backend } = this;
     return list.add(!backend.keepsOrder, () => {
       const mutation = this.checkedWrite(given);

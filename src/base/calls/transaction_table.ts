@@ -1,83 +1,84 @@
 /** A table as the work of a transaction sees it, on every kind of connection. */
-import { shortLived } from '../../io/index.ts';
-import { IllegalArgumentException, Mistakes, REPORTER, refuseOptions } from '../model/index.ts';
+import { IllegalArgumentException, Mistakes, refuseOptions } from '../model/index.ts';
 import type { Amounts, Bytes, IncrementOptions, TransactTable, Values } from '../model/index.ts';
 import type { OperationList } from './operation_list.ts';
 import type { PrefixScope } from './prefix_scan.ts';
 import { RecordOperations } from './record_operations.ts';
-import type { GuardedWrite } from './record_operations.ts';
-import { checkCondition } from './selectors.ts';
-import { checkDelete } from './table_methods.ts';
-import { toSum } from './table_operations.ts';
+import { checkCondition, checkDelete } from './selectors.ts';
 import type { TransactionBackend } from './transaction_backend.ts';
 
-/** These three are the keys of internal members of `GuardingTable`, which typed tables use. */
-export const WRITE_IF_FOUND: unique symbol = Symbol('write if found');
-export const PARTS: unique symbol = Symbol('parts');
-export const OWN_METHODS: unique symbol = Symbol('own methods');
+/** Its operations join `list` and run on `backend`. The methods are fields, as those of `Table` are. */
+export class TransactionTable implements TransactTable {
+  readonly name: string;
+  readonly #own: RecordOperations;
 
-type Methods = Pick<TransactTable, 'get' | 'scan' | 'put'>;
+  constructor(
+    list: OperationList,
+    backend: TransactionBackend,
+    prefix: PrefixScope | null = null,
+    mistakes: Mistakes = Mistakes.IGNORED,
+  ) {
+    this.name = backend.name;
+    this.#own = new RecordOperations(list, backend, prefix, mistakes);
+  }
 
-export interface GuardingTable extends TransactTable {
-  readonly [REPORTER]: Mistakes;
-  readonly [PARTS]: RecordOperations;
-  readonly [OWN_METHODS]: Methods;
-  /** As `RecordOperations#writeIfFound`. Views that check or rewrite the writes replace it. */
-  [WRITE_IF_FOUND](write: GuardedWrite): Promise<unknown>;
-}
+  /** Returns the operations of a transaction's table; null for any other object, such as a wrapper. */
+  static readonly operationsOf = (tx: object): RecordOperations | null =>
+    #own in tx ? tx.#own : null;
 
-/** Returns the operations of a transaction's table. Throws IllegalArgumentException for a wrapper. */
-export function partsOf(tx: object): RecordOperations {
-  if (PARTS in tx) return (tx as GuardingTable)[PARTS];
-  throw new IllegalArgumentException(
-    "Cannot write a record with expiry: 'record' through a wrapper: use the transaction's own table",
-  );
-}
+  readonly get: TransactTable['get'] = (row, options) => this.#reading(row).get(row, options);
 
-/**
- * Returns the operations that may stand in for a method of the table. Returns null if a wrapper or a
- * spy has replaced the method, because that expects every call.
- */
-export function shortcutOf(tx: object, method: keyof Methods): RecordOperations | null {
-  const table = tx as Partial<GuardingTable>;
-  return table[OWN_METHODS]?.[method] === table[method] ? (table[PARTS] ?? null) : null;
-}
+  readonly exists: TransactTable['exists'] = (row, options) =>
+    this.#reading(row).exists(row, options);
 
-/** Returns the table whose operations join `list` and run on `backend`. Its methods need no `this`. */
-export function transactionTable(
-  list: OperationList,
-  backend: TransactionBackend,
-  prefix: PrefixScope | null = null,
-  mistakes: Mistakes = Mistakes.IGNORED,
-): GuardingTable {
-  const parts = new RecordOperations(list, backend, prefix, mistakes);
-  const table: TransactTable = {
-    name: backend.name,
-    get: (row, options) => parts.get(row, options),
-    exists: (row, options) => parts.exists(row, options),
-    scan: (options) => parts.scan(options, null),
-    check(row, condition, surplus?: unknown) {
-      refuseOptions('check', surplus);
-      checkCondition({ mistakes, operation: 'check', table: backend.name }, condition);
-      return parts.check(row, condition);
-    },
-    put: (row, values, options) => parts.write({ put: row, values, options }),
-    replace: (row, values, options) => parts.replace(row, values, options),
-    delete(...args) {
-      if (args.length > 1)
-        checkDelete({ mistakes, operation: 'delete', table: backend.name }, args);
-      parts.write({ delete: args[0], spec: args[1] });
-    },
-    increment: (row: Bytes, amounts: Amounts, options?: IncrementOptions) =>
-      parts.change({ increment: row, amounts, options }, amounts, toSum),
-    append: (row: Bytes, values: Values, options?: IncrementOptions) =>
-      parts.change({ append: row, values, options }, values, (value) => value),
+  readonly scan: TransactTable['scan'] = (options) => {
+    this.#own.uses?.scan(options);
+    return this.#own.scan(options);
   };
-  // V8 builds a literal with computed keys several times as slowly.
-  const guarding = table as { -readonly [K in keyof GuardingTable]: GuardingTable[K] };
-  guarding[REPORTER] = mistakes;
-  guarding[PARTS] = parts;
-  guarding[OWN_METHODS] = { get: guarding.get, scan: guarding.scan, put: guarding.put };
-  guarding[WRITE_IF_FOUND] = shortLived((write) => parts.writeIfFound(write));
-  return guarding;
+
+  readonly check: TransactTable['check'] = (row, condition, surplus?: unknown) => {
+    const own = this.#reading(row);
+    refuseOptions('check', surplus);
+    checkCondition({ mistakes: own.mistakes, operation: 'check', table: own.name }, condition);
+    return own.check(row, condition);
+  };
+
+  readonly put: TransactTable['put'] = (row, values, options) =>
+    this.#writing(row).put(row, values, options);
+
+  readonly replace: TransactTable['replace'] = (row, values, options) =>
+    this.#writing(row).replace(row, values, options);
+
+  readonly delete: TransactTable['delete'] = (row, spec, surplus?: unknown) => {
+    const own = this.#writing(row);
+    checkDelete({ mistakes: own.mistakes, operation: 'delete', table: own.name }, spec, surplus);
+    own.delete(row, spec);
+  };
+
+  readonly increment = (row: Bytes, amounts: Amounts, options?: IncrementOptions): Promise<never> =>
+    this.#writing(row).increment(row, amounts, options);
+
+  readonly append = (row: Bytes, values: Values, options?: IncrementOptions): Promise<never> =>
+    this.#writing(row).append(row, values, options);
+
+  #reading(row: Bytes): RecordOperations {
+    this.#own.uses?.read([row]);
+    return this.#own;
+  }
+
+  #writing(row: Bytes): RecordOperations {
+    this.#own.uses?.write('transact', [row]);
+    return this.#own;
+  }
+}
+
+export const operationsOf: typeof TransactionTable.operationsOf = TransactionTable.operationsOf;
+
+/** As `operationsOf`, for what a wrapper cannot do. Throws IllegalArgumentException for one. */
+export function requireOperations(tx: object, action: string): RecordOperations {
+  const operations = tx instanceof RecordOperations ? tx : operationsOf(tx);
+  if (operations !== null) return operations;
+  throw new IllegalArgumentException(
+    `Cannot ${action} through a wrapper: use the transaction's own table`,
+  );
 }

@@ -1,5 +1,6 @@
 /** The promise of a transaction's operation, which knows whether anything handles its rejection. */
-import { naming, namingAsync, namingTable, type KeyedTable } from '../model/shown_keys.ts';
+import type { KeyedTable } from '../model/shown_keys.ts';
+import { naming, namingAsync, namingTable } from '../model/table_errors.ts';
 
 /** Receives the rejection of a watched promise, or of one derived from it by `then` or `catch`. */
 export type RejectionListener = (promise: WatchedPromise<unknown>, error: unknown) => void;

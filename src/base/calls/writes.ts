@@ -3,11 +3,13 @@ import { mapKeyOf, toStringBinary } from '../cell/index.ts';
 import {
   IllegalArgumentException,
   checkOptionNames,
+  refuseOptions,
   requireArray,
   requireObject,
 } from '../model/index.ts';
 import type {
   Bytes,
+  CheckedCall,
   Condition,
   Mistakes,
   MutateRowsOptions,
@@ -25,6 +27,7 @@ import {
   columnKey,
   hasLostPut,
   isDelta,
+  methodOfMutation,
   ownRow,
   toByteCondition,
   toByteMutation,
@@ -32,6 +35,7 @@ import {
   toRowMutations,
 } from '../mutation/index.ts';
 import type { CallerCondition, CallerMutation } from '../mutation/index.ts';
+import { checkCondition, checkSelector } from './selectors.ts';
 
 const NO_CONDITIONS: readonly CallerCondition[] = [];
 const ROWS_OPTIONS: ReadonlySet<string> = new Set(['conditions']);
@@ -58,6 +62,11 @@ export class WriteRequest {
   /** The row of the first mutation, which is the only one except in `mutateRows`. */
   get row(): Uint8Array {
     return this.mutations[0]!.row;
+  }
+
+  /** The name of the table's method that makes this request. */
+  get method(): string {
+    return this.kind === 'single' ? methodOfMutation(this.mutations[0]!) : this.kind;
   }
 }
 
@@ -125,13 +134,20 @@ export function toRowConditions(
   });
 }
 
-/** Throws IllegalArgumentException for misplaced conditions, without which the call would write. */
-export function refuseMisplacedConditions(options: unknown): void {
+/** Refuses the options of `mutateRows` with which it would write without a condition that was meant. */
+export function checkRowsOptions(
+  call: CheckedCall,
+  options: { conditions?: unknown } | undefined,
+): void {
   if (options === undefined) return;
+  const conditions = options?.conditions;
   const isCondition = (one: unknown): boolean =>
     typeof one === 'object' && one !== null && 'row' in one && ('column' in one || 'filter' in one);
-  if ([options].flat().some(isCondition))
+  if (conditions === undefined && [options].flat().some(isCondition))
     throw new IllegalArgumentException('mutateRows takes its conditions as { conditions: [...] }');
+  refuseOptions(call.operation, options, ['conditions']);
+  checkSelector(call, options, 'conditions', 'write without a condition');
+  if (Array.isArray(conditions)) for (const one of conditions) checkCondition(call, one);
 }
 
 /**
@@ -147,6 +163,7 @@ export function refuseLostWrites(
   if (mutations.length > 1 && hasLostPut(mutations)) {
     throw new IllegalArgumentException(
       `A delete of ${kind} on table ${table} would hide a write after it, because they share a timestamp: use replace(row, values), or transact`,
+      { table },
     );
   }
   // `mutateRows` has checked that for every caller.

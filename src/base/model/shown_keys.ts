@@ -1,40 +1,14 @@
 /** How errors and warnings show a table's keys: as the program wrote them, such as `[bob, 7]`. */
 import { asText, escapeBytes, toStringBinary, toUtf8 } from '../cell/string_binary.ts';
-import { toError } from '../../io/index.ts';
 import { readSavedTypes, type TypesHolder } from './saved_types/attribute.ts';
 import { partFormOf, type KeyPart } from './saved_types/key_parts.ts';
 import { KeyText } from './saved_types/key_text.ts';
-import { DoNotRetryIOException, IllegalArgumentException } from './errors.ts';
-
-/** Each call gets its own error of these classes. Others, such as a lost connection's, are shared. */
-const CHECK_CLASSES: readonly unknown[] = [IllegalArgumentException, DoNotRetryIOException];
 
 /** A table, as far as a message needs it. */
 export interface KeyedTable {
   readonly name: string;
   /** Absent or empty for a plain key, and if the key is unknown. */
   readonly keyParts?: readonly KeyPart[] | undefined;
-}
-
-/** The member in which a table of HBase's client has the keys that its connection knows. */
-const KEYED_TABLES: unique symbol = Symbol('keyed tables');
-
-interface NotingKeys {
-  [KEYED_TABLES]?: Map<string, KeyedTable>;
-}
-
-/** Makes `noteKey` save the keys of the typed views of `table` in `known`, by the table's name. */
-export function notingKeysIn(known: Map<string, KeyedTable>, table: object): void {
-  (table as NotingKeys)[KEYED_TABLES] = known;
-}
-
-/** Passes the key of a typed view to the table beneath, if that has no descriptor to take it from. */
-export function noteKey(table: object, { name: given, keyParts }: KeyedTable): void {
-  const known = (table as NotingKeys)[KEYED_TABLES];
-  if (known === undefined || keyParts === undefined) return;
-  // `canonicalTableName` would throw for an illegal name, which must fail only the first operation.
-  const name = given.replace(/^default:/, '');
-  known.set(name, { name, keyParts });
 }
 
 /** Returns the name and the saved key of a descriptor. */
@@ -86,45 +60,6 @@ export function shownRange(
 /** Returns the text with each control character as `\xNN`. */
 export const escapeControls = (text: string): string =>
   text.replaceAll(/\p{Cc}/gu, (found) => escapeBytes(toUtf8(found)));
-
-/**
- * Returns the error of a call on a typed table. The checks of arguments and cells do not know their
- * table, so this adds it to their messages, in place. Errors of other classes stay as they are.
- */
-export function namingTable({ name }: KeyedTable, thrown: unknown): Error {
-  const error = toError(thrown);
-  const { constructor, message, stack } = error;
-  if (!CHECK_CLASSES.includes(constructor) || 'mistake' in error || Object.isFrozen(error))
-    return error;
-  const named = Array.from(message.matchAll(/(?<=\b[Tt]able '?)[\p{L}\p{N}_.:-]+/gu), String);
-  const isNamed = named.some((one) => one === name || one.replace(/[.:]$/, '') === name);
-  error.message = escapeControls(isNamed ? message : `${message} (table ${name})`);
-  // Node prints the stack of an uncaught error, which has a copy of the message.
-  if (stack !== undefined) error.stack = stack.replace(message, () => error.message);
-  return error;
-}
-
-/** Returns what `call` returns, and throws its error as `namingTable` returns it. */
-export function naming<T>(table: KeyedTable, call: () => T): T {
-  try {
-    return call();
-  } catch (error) {
-    throw namingTable(table, error);
-  }
-}
-
-/**
- * As `naming`, but rejects, also if the promise of `call` does. A reason that is no error, as that of
- * an abort may be, is passed on as it is.
- */
-export async function namingAsync<T>(table: KeyedTable, call: () => Promise<T>): Promise<T> {
-  try {
-    return await call();
-  } catch (error) {
-    namingTable(table, error);
-    throw error;
-  }
-}
 
 /** A program may pass a key of its own making, whose parts are no types. */
 const showParts = (parts: readonly KeyPart[], row: Uint8Array): string | null =>

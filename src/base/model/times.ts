@@ -107,11 +107,3 @@ function hasImpossibleDay(text: string): boolean {
 
 /** A write waits for a cell that is this far ahead of the clock, as a hot counter may be. */
 export const AHEAD_MS_MAX = 1000;
-
-/** The method of a connection's table that returns the time of its clock. No class declares it. */
-export const NOW_MS: unique symbol = Symbol('now');
-
-export interface KnowingTime {
-  /** Returns undefined for a wrapper that has inherited it. */
-  [NOW_MS]?(): number | undefined;
-}

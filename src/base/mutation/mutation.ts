@@ -22,6 +22,7 @@ export const MUTATE_APPEND = 0;
 export const MUTATE_INCREMENT = 1;
 export const MUTATE_PUT = 2;
 export const MUTATE_DELETE = 3;
+const METHODS = ['append', 'increment', 'put', 'delete'] as const;
 export type MutateType =
   | typeof MUTATE_APPEND
   | typeof MUTATE_INCREMENT
@@ -141,3 +142,7 @@ export function isNewestVersion(cells: Uint8Array, at: number): boolean {
     u32(cells, stampAt + 4) === LATEST_LOW
   );
 }
+
+/** Returns the name of the table's method that writes this one mutation. */
+export const methodOfMutation = (mutation: CallerMutation): (typeof METHODS)[number] | 'replace' =>
+  isReplacement(mutation) ? 'replace' : METHODS[mutation.type];

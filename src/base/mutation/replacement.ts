@@ -129,6 +129,7 @@ export function planReplace(replacement: Replacement, survey: RowSurvey): Replac
   const refuse = (what: string, ts: bigint, remedy: string): never => {
     throw new DoNotRetryIOException(
       `Cannot replace row ${shownRecord(survey.table, replacement.row)}: ${what} has timestamp ${ts}, which is ahead of the clock. ${remedy}`,
+      { table: survey.table.name },
     );
   };
   const written = new Set<string>();

@@ -1,4 +1,5 @@
 /** Exports, imports, backups, restores and forks that a Cellar server runs for its client. */
+import { BACKUPS_CHECKS, checkedView } from '../../base/calls/index.ts';
 import { requireObject } from '../../base/model/index.ts';
 import type { TaskStep } from '../../protocol/cellar/index.ts';
 import { withExportTimes } from '../../base/model/export_times.ts';
@@ -85,6 +86,7 @@ export function serverBackups(invoker: Invoker): RemoteBackups {
     sync: async () => void (await run({ task: 'backup-sync' })),
     fork: (dir, options) => run({ task: 'fork', dir: invoker.pathOf(dir) }, options),
   };
-  TASK_INVOKERS.set(backups, invoker);
-  return backups;
+  const checked = checkedView(backups, BACKUPS_CHECKS, invoker.session.settings);
+  TASK_INVOKERS.set(checked, invoker);
+  return checked;
 }

@@ -1,25 +1,24 @@
 /** A connection to a Cellar server: the asynchronous methods of the embedded API. */
 import {
   ADMIN_CHECKS,
-  BACKUPS_CHECKS,
-  REMOTE_CHECKS,
-  withoutOptions,
+  BackendTable,
+  PinnedTable,
   TRANSACTIONS_CHECKS,
   XA_CHECKS,
   afterQueuedWrites,
   checkChanges,
-  followConnection,
+  checkedView,
+  followWork,
   sharingWriteQueue,
   toRead,
   toScan,
   toTransact,
-  withChecks,
   withSummary,
 } from '../../base/calls/index.ts';
 import type { RecordCommit, WatchedRows } from '../../records/index.ts';
 import { withOption } from '../../base/model/argument_copy.ts';
 import type { Change, ChangesOptions } from '../../base/model/change.ts';
-import { DoNotRetryIOException, mistakesOf, reportingTo } from '../../base/model/index.ts';
+import { DoNotRetryIOException, refuseOptions, type Mistakes } from '../../base/model/index.ts';
 import type {
   Admin,
   Connection,
@@ -53,7 +52,7 @@ import { commitRecordsRemotely } from './record_commits.ts';
 import { changesRemotely, touchedRowsRemotely } from './changes.ts';
 import type { Invoker } from './invoker.ts';
 import { checkedLoad } from './loads.ts';
-import { serverReads, serverTable } from './table.ts';
+import { CellarTable } from './table.ts';
 import type { ServerSnapshotTable, ServerTable } from './table.ts';
 import { RemoteTransactor } from './transact.ts';
 
@@ -166,14 +165,11 @@ const XA_METHODS = {
 /** The methods that a connection to a server and one to a shared folder have in common. */
 export class ExtensionConnection {
   static {
-    withChecks(this.prototype, REMOTE_CHECKS);
-    withoutOptions(this.prototype, { table: 1 });
-    followConnection(this.prototype);
     withSummary(this.prototype, 'Connection', (self) => {
       const { folder, session } = self.#invoker;
       return {
         ...(folder === null ? { kind: 'cellar' } : { kind: 'shared', folder: folder.path }),
-        strict: mistakesOf(self).isStrict,
+        strict: self.mistakes.isStrict,
         closed: session.isClosing,
       };
     });
@@ -183,15 +179,17 @@ export class ExtensionConnection {
   readonly xa: XaResource;
   readonly transactions: ReadableTransactions;
   readonly backups: ServerConnection['backups'];
+  /** @internal */
+  readonly mistakes: Mistakes;
   readonly #invoker: Invoker;
   readonly #transactor: RemoteTransactor;
 
   constructor(invoker: Invoker, serverId: string, original?: ExtensionConnection) {
     this.#transactor = original === undefined ? new RemoteTransactor() : original.#transactor;
     this.#invoker = invoker;
-    reportingTo(invoker.session.settings.mistakes, this);
+    this.mistakes = invoker.session.settings.mistakes;
     this.backups = serverBackups(invoker);
-    this.admin = {
+    const admin: Admin = {
       ...invoker.proxy<Omit<Admin, 'maintain'>>(ADMIN, ADMIN_METHODS),
       maintain: async (options = {}) => {
         checkMaintainOptions(options);
@@ -208,12 +206,12 @@ export class ExtensionConnection {
         invoker.write(ADMIN, 'bulkLoad', table, invoker.pathOf(dir), options),
     };
     const xa = invoker.proxy<XaResource>(['xa'], XA_METHODS);
-    this.xa = { ...xa, load: checkedLoad(xa.load.bind(xa), 'xa') };
+    this.xa = checkedView({ ...xa, load: checkedLoad(xa.load.bind(xa), 'xa') }, XA_CHECKS, this);
     const transactions = invoker.proxy<Omit<Transactions, 'serverId'>>(
       ['transactions'],
       TRANSACTION_METHODS,
     );
-    this.transactions = {
+    const readable: ReadableTransactions = {
       ...transactions,
       load: checkedLoad(transactions.load, 'transactions'),
       serverId,
@@ -229,49 +227,61 @@ export class ExtensionConnection {
           },
         }),
     };
-    withChecks(this.admin, ADMIN_CHECKS, this);
-    withChecks(this.backups, BACKUPS_CHECKS, this);
-    withChecks(this.transactions, TRANSACTIONS_CHECKS, this);
-    withChecks(this.xa, XA_CHECKS, this);
+    this.admin = checkedView(admin, ADMIN_CHECKS, this);
+    this.transactions = checkedView(readable, TRANSACTIONS_CHECKS, this);
   }
 
-  table(name: string): ServerTable {
-    return serverTable(this.#invoker, this.#transactor, name);
+  table(name: string, ...rest: []): ServerTable {
+    refuseOptions('table', ...rest);
+    return new BackendTable(this.#backend(name), this.mistakes);
   }
 
-  tso(): Promise<bigint> {
+  #backend(name: string): CellarTable {
+    return new CellarTable(this.#invoker, this.#transactor, name);
+  }
+
+  async tso(...rest: []): Promise<bigint> {
+    refuseOptions('tso', ...rest);
     return this.#invoker.read(CONNECTION, 'tso');
   }
 
-  files(table?: string): Promise<FileDescription[]> {
+  async files(table?: string, ...rest: []): Promise<FileDescription[]> {
+    refuseOptions('files', ...rest);
     return this.#invoker.read(CONNECTION, 'files', table);
   }
 
-  regions(table?: string): Promise<RegionDescription[]> {
+  async regions(table?: string, ...rest: []): Promise<RegionDescription[]> {
+    refuseOptions('regions', ...rest);
     return this.#invoker.read(CONNECTION, 'regions', table);
   }
 
-  status(): Promise<StoreStatus> {
+  async status(...rest: []): Promise<StoreStatus> {
+    refuseOptions('status', ...rest);
     return this.#invoker.read(CONNECTION, 'status');
   }
 
-  knobs(): ReturnType<ServerConnection['knobs']> {
+  async knobs(...rest: []): ReturnType<ServerConnection['knobs']> {
+    refuseOptions('knobs', ...rest);
     return this.#invoker.read(CONNECTION, 'knobs');
   }
 
-  setKnob(name: string, value: unknown, options?: { keep?: boolean }): Promise<void> {
+  async setKnob(name: string, value: unknown, options?: { keep?: boolean }): Promise<void> {
+    refuseOptions('setKnob', options, ['keep']);
     return this.#invoker.write(CONNECTION, 'setKnob', name, value, options);
   }
 
-  sync(): Promise<void> {
+  async sync(...rest: []): Promise<void> {
+    refuseOptions('sync', ...rest);
     return this.#invoker.read(CONNECTION, 'sync');
   }
 
-  listPins(): Promise<PinDescription[]> {
+  async listPins(...rest: []): Promise<PinDescription[]> {
+    refuseOptions('listPins', ...rest);
     return this.#invoker.read(CONNECTION, 'listPins');
   }
 
-  releasePin(name: string): Promise<void> {
+  async releasePin(name: string, ...rest: []): Promise<void> {
+    refuseOptions('releasePin', ...rest);
     return this.#invoker.write(CONNECTION, 'releasePin', name);
   }
 
@@ -281,7 +291,8 @@ export class ExtensionConnection {
     return this.#snapshot(await this.#invoker[how](SESSION, 'pin', options));
   }
 
-  async openSnapshot(name: string): Promise<ServerSnapshot> {
+  async openSnapshot(name: string, ...rest: []): Promise<ServerSnapshot> {
+    refuseOptions('openSnapshot', ...rest);
     return this.#snapshot(await this.#invoker.read(SESSION, 'openPin', name));
   }
 
@@ -301,11 +312,13 @@ export class ExtensionConnection {
     const snapshot: ServerSnapshot = {
       tso,
       name,
-      table: (table) => serverReads(this.#invoker, table, asOf),
+      table: (table, surplus?: unknown) => {
+        refuseOptions('table', surplus);
+        return new PinnedTable(this.#backend(table), asOf);
+      },
       release,
       [Symbol.asyncDispose]: async () => (name === null ? release() : undefined),
     };
-    withoutOptions(snapshot, { table: 1 });
     return withSummary(snapshot, 'Snapshot', () => ({ tso, name }));
   }
 
@@ -317,7 +330,8 @@ export class ExtensionConnection {
     work: (tx: WideTransaction) => Promise<T>,
     options?: WorkOptions,
   ): Promise<TransactResult<T>> {
-    return this.#transactor.run(this.#invoker, toTransact(work, options, mistakesOf(this)), work);
+    const request = toTransact(work, options, this.mistakes);
+    return followWork(request, work, (own) => this.#transactor.run(this.#invoker, request, own));
   }
 
   changes(options: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
@@ -327,7 +341,11 @@ export class ExtensionConnection {
 
   /** @internal See `RecordCommitter`. */
   commitRecords(table: string, list: readonly RecordCommit[]): Promise<OperationOutcome[]> {
-    return commitRecordsRemotely(this.#invoker, this.table(table), list);
+    return commitRecordsRemotely(
+      this.#invoker,
+      BackendTable.over(this.#backend(table), this.mistakes),
+      list,
+    );
   }
 
   /** @internal See `WatchSource`. */

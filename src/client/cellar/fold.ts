@@ -2,8 +2,9 @@
 import { compareBytes } from '../../base/cell/index.ts';
 import type { ScanRequest } from '../../base/calls/index.ts';
 import { Fold } from '../../records/types/fold.ts';
-import type { FoldSpec } from '../../records/types/fold_spec.ts';
-import { Groups, type FoldStep, type GroupLists } from '../../records/types/groups.ts';
+import type { FoldSpec } from '../../base/model/fold_spec.ts';
+import { Groups, type FoldStep } from '../../records/types/groups.ts';
+import type { GroupLists } from '../../base/model/fold_spec.ts';
 import type { ScanPage } from '../../protocol/cellar/index.ts';
 import { codeOf } from '../rpc/session.ts';
 import { scanOptions } from './arguments.ts';
@@ -13,7 +14,7 @@ import type { LocalTable } from './local_reads.ts';
 
 type FoldPage = Omit<ScanPage, 'results'> & { readonly results: readonly [FoldStep] };
 
-/** Implements `FoldingTable#fold`. */
+/** Implements `TableBackend#fold`. */
 export function foldRemotely(
   invoker: Invoker,
   table: string,

@@ -7,7 +7,7 @@
  * responds, and is void if one fails: the work must run again, to get the error where it belongs.
  */
 import { NO_BYTES, mapKeyOf } from '../../base/cell/index.ts';
-import { OperationList, cutToRegion, transactionTable } from '../../base/calls/index.ts';
+import { OperationList, cutToRegion, TransactionTable } from '../../base/calls/index.ts';
 import type {
   PrefixScope,
   TransactRequest,
@@ -35,7 +35,7 @@ import type {
   TransactStep,
   WorkStep,
 } from '../../protocol/cellar/index.ts';
-import { methodOfMutation } from '../../protocol/cellar/index.ts';
+import { methodOfMutation } from '../../base/mutation/index.ts';
 import { TimeoutException } from '../errors.ts';
 import { Operation, codeOf } from '../rpc/session.ts';
 import { nonceOf, scanOptions, shortReadOptions } from './arguments.ts';
@@ -167,7 +167,7 @@ export class RemoteAttempt {
       const name = canonicalTableName(given);
       const known =
         this.#tables.get(name) ??
-        transactionTable(this.#operations, this.#backend(name), prefix, this.#request.mistakes);
+        new TransactionTable(this.#operations, this.#backend(name), prefix, this.#request.mistakes);
       this.#tables.set(name, known);
       return known;
     };

@@ -9,7 +9,7 @@ import { StoreException, currentScope, isError, withCallers } from '../../io/ind
 import type { WorkScope } from '../../io/index.ts';
 import { copyError } from '../../base/model/conveniences.ts';
 import type { CheckAndMutateResult } from '../../base/model/index.ts';
-import { GROUP_WRITES_MAX, methodOfWrite } from '../../protocol/cellar/index.ts';
+import { GROUP_WRITES_MAX } from '../../protocol/cellar/index.ts';
 import type { SentOutcome, WritesResponse } from '../../protocol/cellar/index.ts';
 import { Operation } from '../rpc/session.ts';
 import type { Invoker } from './invoker.ts';
@@ -26,16 +26,17 @@ const GROUP_BYTES_MAX = 32 * 1024;
 type Success = Exclude<SentOutcome, Error>;
 
 /**
- * Sends a write after the connection's earlier calls, and once `after` has resolved. Returns the result
- * of its method; that of `mutateRows` is a `CheckAndMutateResult`. Throws as `toFilterSpec` does.
+ * Sends a write after the connection's earlier calls, and once `after` has resolved. Resolves as
+ * `TableBackend#write` does. Throws as `toFilterSpec` does.
  */
 export function sendWrite<T>(
   invoker: Invoker,
   table: string,
   request: WriteRequest,
+  pick: (outcome: CheckAndMutateResult) => T,
   after?: Promise<void>,
 ): Promise<T> {
-  const method = methodOfWrite(request);
+  const { method } = request;
   const noted = { method, written: { table, list: [request] } };
   invoker.precedeWrite(noted);
   const write = new SentWrite(invoker, table, request);
@@ -51,7 +52,7 @@ export function sendWrite<T>(
   }
   const outcome = group.add(write, size, invoker.noteWrite(noted));
   if (isAlone) group.send();
-  return outcome.then(RESULTS[method] ?? toResult, rethrow) as Promise<T>;
+  return outcome.then((sent) => pick(toResult(sent)), rethrow);
 }
 
 /** A listener may throw, and a filter, like a name that is no string, may be refused while the call is encoded. */
@@ -63,22 +64,6 @@ function toResult(sent: Success): CheckAndMutateResult {
   if (typeof sent === 'bigint') return { processed: true, tso: sent, result: null };
   return { processed: sent[2] ?? true, tso: sent[0], result: sent[1] };
 }
-
-const toTso = (sent: Success): bigint | null => (typeof sent === 'bigint' ? sent : sent[0]);
-
-function toCommitted(sent: Success): object {
-  return { tso: toTso(sent), result: typeof sent === 'bigint' ? null : sent[1] };
-}
-
-/** The methods whose result is no `CheckAndMutateResult`. */
-const RESULTS: Readonly<Record<string, (sent: Success) => unknown>> = {
-  put: toTso,
-  replace: toTso,
-  delete: toTso,
-  increment: toCommitted,
-  append: toCommitted,
-  mutateRow: toCommitted,
-};
 
 function rethrow(error: unknown): never {
   throw withCallers(error);
@@ -197,7 +182,7 @@ class WriteGroup {
 }
 
 const describeWrite = ({ table, request }: SentWrite): string =>
-  describeCall(['writes', table], methodOfWrite(request as WriteRequest));
+  describeCall(['writes', table], (request as WriteRequest).method);
 
 /** Returns a copy of a call's error, and of its causes, with another name for the call. */
 function renamed(error: unknown, from: string, to: string): unknown {

@@ -1,15 +1,14 @@
 /** A connection over HBase's native protocol alone. */
 import {
   ADMIN_CHECKS,
-  CONNECTION_CHECKS,
-  withoutOptions,
+  BackendTable,
   afterQueuedWrites,
+  checkedView,
   sharingWriteQueue,
-  withChecks,
   withSummary,
 } from '../../base/calls/index.ts';
 import { NO_BYTES } from '../../base/cell/index.ts';
-import { canonicalTableName, mistakesOf, reportingTo } from '../../base/model/index.ts';
+import { canonicalTableName, refuseOptions, type Mistakes } from '../../base/model/index.ts';
 import type {
   PortableAdmin,
   PortableConnection,
@@ -100,15 +99,15 @@ export class HBaseConnection implements ClusterConnection {
   readonly admin: PortableAdmin;
   /** @internal */
   readonly peers: ReplicationPeers;
+  /** @internal */
+  readonly mistakes: Mistakes;
   readonly #cluster: Cluster;
   readonly #limits: Limits;
 
   static {
-    withChecks(this.prototype, CONNECTION_CHECKS);
-    withoutOptions(this.prototype, { table: 1 });
     withSummary(this.prototype, 'Connection', (self) => ({
       kind: self.kind,
-      strict: mistakesOf(self).isStrict,
+      strict: self.mistakes.isStrict,
       closed: self.#cluster.session.isClosing,
     }));
     for (const [name, remedy] of Object.entries(CELLAR_METHODS)) {
@@ -126,8 +125,8 @@ export class HBaseConnection implements ClusterConnection {
   constructor(cluster: Cluster, limits: Limits) {
     this.#cluster = cluster;
     this.#limits = limits;
-    reportingTo(cluster.session.settings.mistakes, this);
-    this.admin = withChecks(new HBaseAdmin(cluster, limits), ADMIN_CHECKS, this);
+    this.mistakes = cluster.session.settings.mistakes;
+    this.admin = checkedView(new HBaseAdmin(cluster, limits), ADMIN_CHECKS, this);
     this.peers = new ReplicationPeers(cluster, limits);
   }
 
@@ -138,8 +137,9 @@ export class HBaseConnection implements ClusterConnection {
     );
   }
 
-  table(name: string): ClusterTable {
-    return new HBaseTable(this.#cluster, this.#limits, name);
+  table(name: string, ...rest: []): ClusterTable {
+    refuseOptions('table', ...rest);
+    return new BackendTable(new HBaseTable(this.#cluster, this.#limits, name), this.mistakes);
   }
 
   /** @internal Whether the server is Cellar, which maintains indexes itself. */
@@ -152,7 +152,8 @@ export class HBaseConnection implements ClusterConnection {
     throw notOnHBase('watch', 'it has no change feed, so read the records again at intervals');
   }
 
-  async regions(table?: string): Promise<ClusterRegion[]> {
+  async regions(table?: string, ...rest: []): Promise<ClusterRegion[]> {
+    refuseOptions('regions', ...rest);
     const { session, locator } = this.#cluster;
     const only = table === undefined ? null : canonicalTableName(table);
     const regions = await session.run('regions', this.#limits, (op) => locator.list(op, only));

@@ -1,67 +1,13 @@
-/** A table over HBase's native protocol. */
-import {
-  FIRST_KEY,
-  checkAndMutateAll,
-  deleteRange,
-  mutateRows,
-  refuseLostWrites,
-  sendBatch,
-  toCheckedWrite,
-  toRead,
-  toRegionTransact,
-  toReplace,
-  toRequest,
-  toRowWrite,
-  toRows,
-  toScan,
-  toWrite,
-  withSummary,
-  wrapTablePrototype,
-} from '../../base/calls/index.ts';
-import type { BatchRequest, WriteRequest } from '../../base/calls/index.ts';
+/** The backend of a table over HBase's native protocol. */
+import { FIRST_KEY, sendBatch } from '../../base/calls/index.ts';
+import type { BatchRequest, ReadRequest, RegionRequest } from '../../base/calls/index.ts';
+import type { ScanRequest, TableBackend, WriteRequest } from '../../base/calls/index.ts';
 import { NO_BYTES } from '../../base/cell/index.ts';
-import {
-  canonicalTableName,
-  mistakesOf,
-  reportingTo,
-  notingKeysIn,
-} from '../../base/model/index.ts';
-import { NOW_MS, type KnowingTime } from '../../base/model/times.ts';
-import { batchWith } from '../../base/model/conveniences.ts';
-import type { BatchOptions } from '../../base/model/index.ts';
-import type {
-  Amounts,
-  Bytes,
-  CheckAndMutate,
-  CheckAndMutateOutcome,
-  CheckAndMutateResult,
-  Condition,
-  DeleteRangeOptions,
-  DeleteSpec,
-  FilterSpec,
-  IncrementOptions,
-  MutateRowsOptions,
-  MutateRowsResult,
-  Mutation,
-  MutationOptions,
-  MutationResult,
-  Operation,
-  OperationOutcome,
-  PortableReadOptions,
-  PortableScanOptions,
-  PortableTable,
-  PortableTransaction,
-  ReplaceOptions,
-  Result,
-  ScanSpec,
-  Scanner,
-  TransactOptions,
-  TransactResult,
-  TransactTarget,
-  Values,
-  WithOptionalTso,
-} from '../../base/model/index.ts';
-import { ownRow } from '../../base/mutation/index.ts';
+import { canonicalTableName, type GroupTransaction } from '../../base/model/index.ts';
+import type { Bytes, CheckAndMutateResult, FilterSpec } from '../../base/model/index.ts';
+import type { KeyedTable, OperationOutcome, PortableRegion } from '../../base/model/index.ts';
+import type { Result, ScanSpec, Scanner, TransactResult } from '../../base/model/index.ts';
+import { isReplacement, ownRow } from '../../base/mutation/index.ts';
 import {
   encodeScanOptions,
   readRowResponse,
@@ -100,17 +46,7 @@ import { transact } from './transact.ts';
 const GET: Uint8Array = Buffer.from('Get');
 const MUTATE: Uint8Array = Buffer.from('Mutate');
 
-type Changed = WithOptionalTso<MutationResult>;
-
-export class HBaseTable implements PortableTable {
-  static {
-    wrapTablePrototype(this.prototype);
-    withSummary(this.prototype, 'Table', ({ name }) => ({ name }));
-    (this.prototype as KnowingTime)[NOW_MS] = function (this: object) {
-      return #cluster in this ? this.#cluster.session.env.clock.nowMs() : undefined;
-    };
-  }
-
+export class HBaseTable implements TableBackend {
   readonly name: string;
   readonly #cluster: Cluster;
   readonly #limits: Limits;
@@ -120,9 +56,14 @@ export class HBaseTable implements PortableTable {
     this.#cluster = cluster;
     this.#limits = limits;
     this.name = name;
-    reportingTo(cluster.session.settings.mistakes, this);
-    notingKeysIn(cluster.session.keyedTables, this);
   }
+
+  /** Each operation fails by itself on a closed connection. */
+  run<T>(_: string, call: () => T): T {
+    return call();
+  }
+
+  readonly toRow: (row: Bytes) => Uint8Array = ownRow;
 
   /** An illegal name fails the first operation, as it does on an embedded store. */
   get #table(): string {
@@ -158,34 +99,49 @@ export class HBaseTable implements PortableTable {
     );
   }
 
-  async get(row: Bytes, options?: PortableReadOptions): Promise<Result | null> {
-    return (await this.#get(ownRow(row), getOptions(toRead(options).spec))).result;
+  async get(row: Uint8Array, { spec }: ReadRequest): Promise<Result | null> {
+    return (await this.#get(row, getOptions(spec))).result;
   }
 
-  async exists(row: Bytes, options?: PortableReadOptions): Promise<boolean> {
-    return (await this.#get(ownRow(row), getOptions(toRead(options).spec, true))).flag;
+  async exists(row: Uint8Array, { spec }: ReadRequest): Promise<boolean> {
+    return (await this.#get(row, getOptions(spec, true))).flag;
   }
 
-  async getMany(rows: readonly Bytes[], options?: PortableReadOptions): Promise<(Result | null)[]> {
-    const own = toRows(rows);
-    const encoded = getOptions(toRead(options).spec);
-    const outcomes = await this.#multi(
-      'getMany',
-      own.map((row) => getAction(row, encoded)),
-    );
-    return outcomes.map((outcome) => unwrap(outcome).result);
+  async getMany(rows: Uint8Array[], { spec }: ReadRequest): Promise<(Result | null)[]> {
+    const encoded = getOptions(spec);
+    const gets = rows.map((row) => getAction(row, encoded));
+    return (await this.#multi('getMany', gets)).map((outcome) => unwrap(outcome).result);
   }
 
   #toAction(request: BatchRequest): Action {
     const action = toAction(request);
     this.#cluster.work.check(this.#table, action.mutations);
-    if (request.kind !== 'get') refuseLostWrites(mistakesOf(this), this.#table, request);
     return action;
   }
 
-  #mutate(what: string, given: Mutation): Promise<RowResponse> {
+  async write<T>(request: WriteRequest, pick: (outcome: CheckAndMutateResult) => T): Promise<T> {
+    const { kind, method, mutations, conditions } = request;
+    const action = this.#toAction(request);
+    if (kind === 'mutateRows' && conditions.length > 0)
+      return pick({
+        processed: await this.#mutateRowsIf(request, action),
+        tso: null,
+        result: null,
+      });
+    if (kind === 'single' && !isReplacement(mutations[0]!))
+      return pick({
+        processed: true,
+        tso: null,
+        result: (await this.#mutate(method, action)).result,
+      });
+    // An atomic RegionAction takes several rows, and needs no coprocessor.
+    const { processed, result } = unwrap((await this.#run(method, [action]))[0]!);
+    return pick({ processed: conditions.length === 0 || processed === true, tso: null, result });
+  }
+
+  #mutate(what: string, action: Action): Promise<RowResponse> {
     const { session } = this.#cluster;
-    const { mutations, isRetried } = withRetries(this.#toAction(toWrite(given)), session);
+    const { mutations, isRetried } = withRetries(action, session);
     const mutation = mutations[0]!;
     return this.#call(what, {
       table: this.#table,
@@ -203,37 +159,9 @@ export class HBaseTable implements PortableTable {
     });
   }
 
-  async put(row: Bytes, values: Values, options?: MutationOptions): Promise<null> {
-    await this.#mutate('put', { put: row, values, options });
-    return null;
-  }
-
-  async delete(row: Bytes, spec: DeleteSpec = {}): Promise<null> {
-    await this.#mutate('delete', { delete: row, spec });
-    return null;
-  }
-
-  async replace(row: Bytes, values: Values, options?: ReplaceOptions): Promise<null> {
-    const action = this.#toAction(toReplace(row, values, options));
-    unwrap((await this.#run('replace', [action]))[0]!);
-    return null;
-  }
-
-  deleteRange(...args: [range: DeleteRangeOptions]): Promise<number> {
+  regions(): Promise<readonly Pick<PortableRegion, 'startKey'>[]> {
     const { session, locator } = this.#cluster;
-    const regions = (): ReturnType<typeof locator.list> =>
-      session.run('regions', this.#limits, (op) => locator.list(op, this.#table));
-    return deleteRange({ table: this, regions }, ...args);
-  }
-
-  async increment(row: Bytes, amounts: Amounts, options: IncrementOptions = {}): Promise<Changed> {
-    const { result } = await this.#mutate('increment', { increment: row, amounts, options });
-    return { tso: null, result };
-  }
-
-  async append(row: Bytes, values: Values, options: IncrementOptions = {}): Promise<Changed> {
-    const { result } = await this.#mutate('append', { append: row, values, options });
-    return { tso: null, result };
+    return session.run('regions', this.#limits, (op) => locator.list(op, this.#table));
   }
 
   #multi(
@@ -268,14 +196,10 @@ export class HBaseTable implements PortableTable {
     };
   }
 
-  batch(operations: readonly Operation[], options?: BatchOptions): Promise<OperationOutcome[]> {
-    return batchWith(options, () => this.#batch(operations));
-  }
-
-  #batch(operations: readonly Operation[]): Promise<OperationOutcome[]> {
-    const accept = (operation: Operation): Action => this.#toAction(toRequest(operation));
-    return sendBatch(operations, accept, (actions) => {
-      const rounds = mistakesOf(this).isOwnCall ? toRounds(actions) : [];
+  batch(requests: BatchRequest[], isOwnCall: boolean): Promise<OperationOutcome[]> {
+    const accept = (request: BatchRequest): Action => this.#toAction(request);
+    return sendBatch(requests, accept, (actions) => {
+      const rounds = isOwnCall ? toRounds(actions) : [];
       if (rounds.length < 2) return this.#run('batch', actions);
       return this.#cluster.session.run('batch', this.#limits, (op) =>
         runRounds(op, this.#access('batch'), actions, rounds),
@@ -283,29 +207,7 @@ export class HBaseTable implements PortableTable {
     });
   }
 
-  async #atomic(request: WriteRequest): Promise<OperationOutcome & { readonly ok: true }> {
-    return unwrap((await this.#multi(request.kind, [this.#toAction(request)]))[0]!);
-  }
-
-  async mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<Changed> {
-    const { result } = await this.#atomic(toRowWrite(row, mutations));
-    return { tso: null, result };
-  }
-
-  mutateRows(mutations: readonly Mutation[]): Promise<null>;
-  mutateRows(mutations: readonly Mutation[], options: MutateRowsOptions): Promise<MutateRowsResult>;
-  mutateRows(mutations: readonly Mutation[], options?: MutateRowsOptions): Promise<unknown> {
-    return mutateRows(mutations, options, async (request) => {
-      if (request.conditions.length > 0)
-        return { processed: await this.#mutateRowsIf(request), tso: null };
-      // An atomic RegionAction takes several rows, and needs no coprocessor.
-      await this.#atomic(request);
-      return { processed: true, tso: null };
-    });
-  }
-
-  #mutateRowsIf(request: WriteRequest): Promise<boolean> {
-    const { mutations } = this.#toAction(request);
+  #mutateRowsIf(request: WriteRequest, { mutations }: Action): Promise<boolean> {
     const call = {
       method: 'mutateRows',
       table: this.#table,
@@ -316,22 +218,6 @@ export class HBaseTable implements PortableTable {
     return this.#cluster.session.run(`mutateRows on table '${this.name}'`, this.#limits, (op) =>
       callMultiRow(op, this.#cluster, call),
     );
-  }
-
-  async checkAndMutate(
-    row: Bytes,
-    condition: Condition,
-    action: Mutation | readonly Mutation[],
-  ): Promise<CheckAndMutateResult> {
-    const { processed, result } = await this.#atomic(toCheckedWrite(row, condition, action));
-    return { processed: processed === true, tso: null, result };
-  }
-
-  checkAndMutateAll(
-    checks: readonly CheckAndMutate[],
-    options?: BatchOptions,
-  ): Promise<CheckAndMutateOutcome[]> {
-    return checkAndMutateAll(checks, options, (operations) => this.#batch(operations));
   }
 
   /**
@@ -345,24 +231,23 @@ export class HBaseTable implements PortableTable {
     ).forEach(unwrap);
   }
 
-  async transact<T>(
-    target: TransactTarget,
-    work: (tx: PortableTransaction) => Promise<T>,
-    options: TransactOptions = {},
+  transact<T>(
+    given: RegionRequest,
+    work: (tx: GroupTransaction) => Promise<T>,
   ): Promise<TransactResult<T>> {
-    const request = toRegionTransact(this.#table, target, work, options, mistakesOf(this));
+    const request = { ...given, region: { ...given.region, table: this.#table } };
     const context = {
       cluster: this.#cluster,
       limits: this.#limits,
       access: this.#access('transact'),
     };
     return this.#cluster.session.run('transact', this.#limits, () =>
-      transact(context, request, work),
+      transact(context, request, (tx) => work(tx as GroupTransaction)),
     );
   }
 
-  scan(options?: PortableScanOptions): Scanner {
-    return this.#scan(toScan(options).spec, null);
+  scan({ spec }: ScanRequest): Scanner {
+    return this.#scan(spec, null);
   }
 
   /** `otherwise` is the filter of a scan that has none. */
@@ -375,8 +260,7 @@ export class HBaseTable implements PortableTable {
     return remoteScanner(source, spec);
   }
 
-  async count(options?: PortableScanOptions): Promise<number> {
-    const spec = toScan(options).spec;
+  async count({ spec }: ScanRequest): Promise<number> {
     const isPlain = spec.storeOffset === 0 && !spec.raw;
     const scanner = this.#scan(spec, isPlain ? FIRST_KEY : null);
     let rows = 0;
@@ -384,8 +268,17 @@ export class HBaseTable implements PortableTable {
     return rows;
   }
 
-  /** @internal For callers without types. */
-  explain(): Promise<never> {
-    return Promise.reject(notOnHBase('explain', "use HBase's scan metrics and slow log"));
+  explain(): never {
+    throw notOnHBase('explain', "use HBase's scan metrics and slow log");
+  }
+
+  nowMs(): number {
+    return this.#cluster.session.env.clock.nowMs();
+  }
+
+  noteKey({ name: given, keyParts }: KeyedTable): void {
+    // `canonicalTableName` would throw for an illegal name, which must fail only the first operation.
+    const name = given.replace(/^default:/, '');
+    if (keyParts !== undefined) this.#cluster.session.keyedTables.set(name, { name, keyParts });
   }
 }

@@ -3,7 +3,7 @@
  * is one call to MultiRowMutationEndpoint, which locks the rows, checks a condition for everything
  * that was read, and applies the writes. If a condition fails, the work runs again.
  */
-import { OperationList, tooManyConflicts, transactionTable } from '../../base/calls/index.ts';
+import { OperationList, tooManyConflicts, TransactionTable } from '../../base/calls/index.ts';
 import type { PrefixScope, TransactRegion, TransactRequest } from '../../base/calls/index.ts';
 import { toBytes } from '../../base/cell/index.ts';
 import { UnknownRegionException, shown } from '../../base/model/index.ts';
@@ -70,7 +70,7 @@ export async function transact<T>(
     };
     const list = new OperationList();
     const outcome = await cluster.work.run(outside, () =>
-      list.runWork(() => work(transactionTable(list, tx, prefix, request.mistakes))),
+      list.runWork(() => work(new TransactionTable(list, tx, prefix, request.mistakes))),
     );
     // An error that the work derived from inconsistent reads is not the caller's to see.
     const writes = 'error' in outcome ? [] : await tx.writes(durability);

@@ -1,5 +1,5 @@
 /** Two-phase transactions on a server, over its HTTP API. */
-import { asBadRequest } from '../../base/calls/index.ts';
+import { asBadRequest, checkCall } from '../../base/calls/index.ts';
 import { requireArray } from '../../base/model/index.ts';
 import type {
   CommitRequestOptions,
@@ -17,17 +17,13 @@ import type {
   TransactionStatus,
   Transactions,
 } from '../../base/model/index.ts';
-import { TRANSACTIONS_CHECKS, withChecks } from '../../base/calls/index.ts';
+import { TRANSACTIONS_CHECKS } from '../../base/calls/index.ts';
 import { statusOfJson } from './api_client.ts';
 import type { ApiClient, ApiJson } from './api_client.ts';
 import { encodeLine } from './load_line.ts';
 
 /** The two-phase transactions of a Cellar server, reached through its HTTP API. */
 export class RemoteTransactions implements Transactions {
-  static {
-    withChecks(this.prototype, TRANSACTIONS_CHECKS);
-  }
-
   readonly serverId: string;
   readonly #client: ApiClient;
   readonly #decision: ApiJson;
@@ -82,6 +78,7 @@ export class RemoteTransactions implements Transactions {
     operations: readonly LoadOperation[],
     options: LoadOptions = {},
   ): Promise<LoadResult> {
+    checkCall(TRANSACTIONS_CHECKS, 'load', [name, seq, operations, options], this);
     const query = {
       ...this.#server,
       ...nameOf(name),
@@ -112,6 +109,7 @@ export class RemoteTransactions implements Transactions {
   }
 
   async prepare(name: TransactionName, options: PrepareOptions = {}): Promise<TransactionAnswer> {
+    checkCall(TRANSACTIONS_CHECKS, 'prepare', [name, options], this);
     const answer = await this.#client.post('/api/transaction/prepare', {
       ...this.#server,
       ...nameOf(name),
@@ -126,6 +124,7 @@ export class RemoteTransactions implements Transactions {
     name: TransactionName,
     options: CommitRequestOptions = {},
   ): Promise<TransactionAnswer> {
+    checkCall(TRANSACTIONS_CHECKS, 'commit', [name, options], this);
     const answer = await this.#client.post('/api/transaction/commit', {
       ...this.#server,
       ...nameOf(name),
@@ -136,6 +135,7 @@ export class RemoteTransactions implements Transactions {
   }
 
   async rollback(name: TransactionName, options: RollbackOptions = {}): Promise<RollbackAnswer> {
+    checkCall(TRANSACTIONS_CHECKS, 'rollback', [name, options], this);
     const answer = await this.#client.post('/api/transaction/rollback', {
       ...this.#server,
       ...nameOf(name),
@@ -151,12 +151,14 @@ export class RemoteTransactions implements Transactions {
     };
   }
 
-  async status(name: TransactionName): Promise<TransactionStatus> {
+  async status(name: TransactionName, ...rest: []): Promise<TransactionStatus> {
+    checkCall(TRANSACTIONS_CHECKS, 'status', [name, ...rest], this);
     const query = { ...this.#server, ...nameOf(name) };
     return statusOfJson(await this.#client.get('/api/transaction/status', query));
   }
 
   async list(filter: TransactionFilter = {}): Promise<TransactionStatus[]> {
+    checkCall(TRANSACTIONS_CHECKS, 'list', [filter], this);
     const answer = await this.#client.get('/api/transaction/list', {
       ...this.#server,
       ...filter,
@@ -165,7 +167,8 @@ export class RemoteTransactions implements Transactions {
     return (answer['transactions'] as ApiJson[]).map(statusOfJson);
   }
 
-  async fence(producer: string): Promise<FenceAnswer> {
+  async fence(producer: string, ...rest: []): Promise<FenceAnswer> {
+    checkCall(TRANSACTIONS_CHECKS, 'fence', [producer, ...rest], this);
     const answer = await this.#client.post('/api/transaction/fence', { ...this.#server, producer });
     return { epoch: Number(answer['epoch']), aborted: answer['aborted'] as string[] };
   }

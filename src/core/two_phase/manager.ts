@@ -6,13 +6,13 @@
  * a state changes only in the commit step, which checks it once more: the first to reach the commit
  * queue wins.
  */
-import { EmbeddedTable, hiddenName } from '../engine/index.ts';
+import { ownTableOf, hiddenName } from '../engine/index.ts';
 import { joinHalves } from '../../base/cell/index.ts';
 import type { RegionServer } from '../engine/index.ts';
-import { asBadRequest } from '../../base/calls/index.ts';
+import { TRANSACTIONS_CHECKS, asBadRequest, checkCall } from '../../base/calls/index.ts';
 import { KeyedMutex, StoreException } from '../../io/index.ts';
 import { copyArgument } from '../../base/model/argument_copy.ts';
-import { TransactionException } from '../../base/model/index.ts';
+import { TransactionException, type Mistakes } from '../../base/model/index.ts';
 import type {
   CommitRequestOptions,
   FenceAnswer,
@@ -64,6 +64,8 @@ import { eraseDecided, listUndecided } from './vacuum.ts';
 
 export interface ManagerOptions {
   readonly knobs?: GivenTransactionKnobs;
+  /** That of the store's connection. */
+  readonly mistakes?: Mistakes;
 }
 
 /** @internal */
@@ -83,14 +85,16 @@ export class TransactionManager implements Transactions {
   readonly #queue: KeyedMutex = new KeyedMutex();
   readonly #memory: SharedMemory = new SharedMemory();
   readonly #loading: LoadDependencies;
+  readonly #options: ManagerOptions;
   #knobs: TransactionKnobs;
   #operationCount = 0;
 
-  private constructor(engine: RegionServer, knobs: TransactionKnobs) {
+  private constructor(engine: RegionServer, knobs: TransactionKnobs, options: ManagerOptions) {
     this.engine = engine;
+    this.#options = options;
     this.serverId = engine.manifest.store.serverId;
     this.#knobs = knobs;
-    this.ledger = new Ledger(engine, new EmbeddedTable(engine, hiddenName(LEDGER_TABLE)));
+    this.ledger = new Ledger(engine, ownTableOf(engine, hiddenName(LEDGER_TABLE)));
     this.registry = new Registry(engine, this.ledger);
     const memory = this.#memory;
     this.#stager = new Stager({ engine, ledger: this.ledger, memory, knobs: () => this.#knobs });
@@ -128,7 +132,11 @@ export class TransactionManager implements Transactions {
     engine: RegionServer,
     options: ManagerOptions = {},
   ): Promise<TransactionManager> {
-    const manager = new TransactionManager(engine, checkTransactionKnobs(options.knobs ?? {}));
+    const manager = new TransactionManager(
+      engine,
+      checkTransactionKnobs(options.knobs ?? {}),
+      options,
+    );
     await manager.#damage.guard((downSinceMs) => manager.decider.recover(downSinceMs));
     engine.schema.dropGuard = (table, familyIds, force) => {
       if (!force) manager.#damage.check();
@@ -284,12 +292,13 @@ export class TransactionManager implements Transactions {
   // ---- load ---------------------------------------------------------------------------------------------------------
 
   /** A `seq` of null is the one after the greatest so far. */
-  load(
+  async load(
     name: TransactionName,
     seq: number | null,
     operations: readonly LoadOperation[] | (() => readonly LoadOperation[]),
     options: LoadOptions = {},
   ): Promise<LoadResult> {
+    checkCall(TRANSACTIONS_CHECKS, 'load', [name, seq, operations, options], this.#options);
     // A function parses a body that the caller will not change, so it can run later, in the queue.
     if (typeof operations !== 'function') return this.#loadNow(name, seq, { operations }, options);
     return this.streamLoad(name, seq, options).finish({ operations });
@@ -350,7 +359,8 @@ export class TransactionManager implements Transactions {
 
   // ---- prepare ------------------------------------------------------------------------------------------------------
 
-  prepare(name: TransactionName, options: PrepareOptions = {}): Promise<TransactionAnswer> {
+  async prepare(name: TransactionName, options: PrepareOptions = {}): Promise<TransactionAnswer> {
+    checkCall(TRANSACTIONS_CHECKS, 'prepare', [name, options], this.#options);
     [name, options] = copyArgument([name, options] as const);
     return this.#named(name, async () => {
       const txn = await this.#find(name);
@@ -438,11 +448,12 @@ export class TransactionManager implements Transactions {
 
   // ---- commit -------------------------------------------------------------------------------------------------------
 
-  commit(
+  async commit(
     name: TransactionName,
     options: CommitRequestOptions = {},
     by: DecidedBy = 'other',
   ): Promise<TransactionAnswer> {
+    checkCall(TRANSACTIONS_CHECKS, 'commit', [name, options], this.#options);
     [name, options] = copyArgument([name, options] as const);
     return this.#named(name, async () => {
       const txn = await this.#find(name);
@@ -479,11 +490,12 @@ export class TransactionManager implements Transactions {
 
   // ---- rollback -----------------------------------------------------------------------------------------------------
 
-  rollback(
+  async rollback(
     name: TransactionName,
     options: RollbackOptions = {},
     by: DecidedBy = 'other',
   ): Promise<RollbackAnswer> {
+    checkCall(TRANSACTIONS_CHECKS, 'rollback', [name, options], this.#options);
     [name, options] = copyArgument([name, options] as const);
     return this.#named(name, async () => {
       let txn: Txn | TransactionStatus;
@@ -552,7 +564,8 @@ export class TransactionManager implements Transactions {
 
   // ---- questions ----------------------------------------------------------------------------------------------------
 
-  status(name: TransactionName): Promise<TransactionStatus> {
+  async status(name: TransactionName, ...rest: []): Promise<TransactionStatus> {
+    checkCall(TRANSACTIONS_CHECKS, 'status', [name, ...rest], this.#options);
     name = copyArgument(name);
     return this.#named(name, async () => {
       const found = await this.#find(name);
@@ -572,6 +585,7 @@ export class TransactionManager implements Transactions {
   }
 
   async list(filter: TransactionFilter = {}): Promise<TransactionStatus[]> {
+    checkCall(TRANSACTIONS_CHECKS, 'list', [filter], this.#options);
     this.#damage.check();
     return this.engine.track(async () => {
       const found = await this.registry.list(filter);
@@ -590,7 +604,8 @@ export class TransactionManager implements Transactions {
     return [...deciding.map((txn) => txn.status()), ...records.map(statusOfRecord)];
   }
 
-  fence(producer: string): Promise<FenceAnswer> {
+  async fence(producer: string, ...rest: []): Promise<FenceAnswer> {
+    checkCall(TRANSACTIONS_CHECKS, 'fence', [producer, ...rest], this.#options);
     return this.#counted(async () => this.#verb(`@${producer}`, () => this.#fence(producer)));
   }
 

@@ -1,5 +1,5 @@
 /** Reads of an OPEN snapshot transaction: its own loads over the store as of its start. */
-import { OperationList, transactionTable } from '../../base/calls/index.ts';
+import { OperationList, TransactionTable } from '../../base/calls/index.ts';
 import { timestampAt, highOf, lowOf } from '../../base/cell/index.ts';
 import { TransactMemory, TransactView } from '../engine/index.ts';
 import type { RegionServer } from '../engine/index.ts';
@@ -66,7 +66,7 @@ export async function readSnapshot<T>(
       own,
     );
     try {
-      const answer = await read(transactionTable(new OperationList(), view));
+      const answer = await read(new TransactionTable(new OperationList(), view));
       if (view.isCurrent) return answer;
     } catch (error) {
       if (view.isCurrent) throw error;

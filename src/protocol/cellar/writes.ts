@@ -33,8 +33,6 @@ import { isBytes, toError } from '../../io/index.ts';
 /** On the wire: an operation's kind is its index here. */
 const KINDS = ['get', 'single', 'mutateRow', 'mutateRows', 'checkAndMutate'] as const;
 const OTHER_TABLE = 0x80;
-/** By `MutateType`. */
-const METHODS = ['append', 'increment', 'put', 'delete'] as const;
 
 /** The most writes in a call that is no batch. They all begin in one step. */
 export const GROUP_WRITES_MAX = 256;
@@ -72,14 +70,6 @@ export function toSentOutcome(
   if (isConditional) return [tso, result, processed];
   return tso !== null && result === null ? tso : [tso, result, undefined];
 }
-
-/** Returns the name of the table's method that writes this one mutation. */
-export const methodOfMutation = (mutation: CallerMutation): (typeof METHODS)[number] | 'replace' =>
-  isReplacement(mutation) ? 'replace' : METHODS[mutation.type];
-
-/** Returns the name of the table's method that makes this request. */
-export const methodOfWrite = ({ kind, mutations }: WriteRequest): string =>
-  kind === 'single' ? methodOfMutation(mutations[0]!) : kind;
 
 /** Packs an operation, but not its values. `nonce` is for a write none of whose mutations has one. */
 export function packOperation(
@@ -139,7 +129,7 @@ export class OperationReader {
       const kind = kindOf(head & ~OTHER_TABLE);
       if (kind === 'get') throw misfit(kind);
       const request = this.#write(kind);
-      const method = kind === 'single' ? methodOfWrite(request as WriteRequest) : kind;
+      const method = kind === 'single' ? (request as WriteRequest).method : kind;
       writes.push({ table, method, request });
     }
     return writes;

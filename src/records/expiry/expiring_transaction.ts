@@ -4,11 +4,10 @@ import { overriding } from '../../io/index.ts';
 import { DoNotRetryIOException } from '../../base/model/index.ts';
 import type { Amounts, Bytes, GroupTransaction, IncrementOptions } from '../../base/model/index.ts';
 import { toByteMutation, toReplacement, type CallerMutation } from '../../base/mutation/index.ts';
-import { WRITE_IF_FOUND, findsRecord, partsOf, toSum } from '../../base/calls/index.ts';
-import type { GuardingTable } from '../../base/calls/index.ts';
+import { findsRecord, requireOperations, toSum } from '../../base/calls/index.ts';
 import type { ExpiringWriter } from './expiring_table.ts';
 import type { IsRecord } from './expiry_rule.ts';
-import { testOf } from './record_commits.ts';
+import { WRITING_WHOLE, testOf } from './record_commits.ts';
 import { needsRewrite, rewrite, toChange, type RecordChange } from './rewrite.ts';
 
 /**
@@ -17,12 +16,13 @@ import { needsRewrite, rewrite, toChange, type RecordChange } from './rewrite.ts
  */
 const DELAY_MS_MAX = 50;
 
-/** Returns a view of `tx` whose writes rewrite the whole record. Throws as `partsOf` does. */
+/** Returns a view of `tx` whose writes rewrite the whole record. Throws as `requireOperations` does. */
 export function expiringTransaction(
   tx: GroupTransaction,
   { rule, indexes, presence }: ExpiringWriter,
 ): GroupTransaction {
-  const { list, backend } = partsOf(tx);
+  const operations = requireOperations(tx, WRITING_WHOLE);
+  const { list, backend } = operations;
   const check = (
     mutations: CallerMutation[],
     renews: boolean,
@@ -54,7 +54,7 @@ export function expiringTransaction(
     const change = check([mutation], renews, null);
     list.require(list.add(true, () => () => apply(change)));
   };
-  return overriding(tx as GuardingTable, {
+  return overriding(operations, {
     put: (row, values, options) => write(toByteMutation({ put: row, values, options })),
     replace: (row, values, options) => write(toReplacement(row, values, options)),
     delete(row, spec) {
@@ -67,7 +67,7 @@ export function expiringTransaction(
         const change = check([toByteMutation({ increment: row, amounts, options })], false, null);
         return () => apply(change);
       }) as Promise<never>,
-    [WRITE_IF_FOUND]: ({ row, mutations, kind: { test, refusal }, decodeSums }) =>
+    writeIfFound: ({ row, mutations, kind: { test, refusal }, decodeSums }) =>
       list.add(true, () => {
         const change = check(mutations.map(toByteMutation), false, testOf(presence));
         return async () => {

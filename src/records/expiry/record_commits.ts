@@ -15,11 +15,14 @@ import type {
 import { cellKeysOf, isDelta, type CallerMutation } from '../../base/mutation/index.ts';
 import type { Done } from '../../base/calls/batch.ts';
 import { readRepeated } from '../../base/calls/reads.ts';
-import { partsOf } from '../../base/calls/transaction_table.ts';
+import { requireOperations } from '../../base/calls/transaction_table.ts';
 import { RETRIES, type RowWork } from '../indexes/hbase_indexes.ts';
 import type { RecordPresence } from '../record_presence.ts';
 import type { ExpiryRule, IsRecord } from './expiry_rule.ts';
 import { needsRewrite, rewrite, toChange } from './rewrite.ts';
+
+/** Only a transaction's own table can do this. */
+export const WRITING_WHOLE = "write a record with expiry: 'record'";
 
 /** A list waits for its commits at this size, because each holds its memory until it is durable. */
 const PENDING_BYTES = 2 * 1024 * 1024;
@@ -70,7 +73,7 @@ export function toWork(commit: RecordCommit, isInList: boolean = false): RowWork
     : null;
   const columns = summedColumns(commit);
   return async (tx) => {
-    const { list, backend } = partsOf(tx);
+    const { list, backend } = requireOperations(tx, WRITING_WHOLE);
     for (const mutation of mutations) backend.checkWrite(mutation);
     if (change === null) {
       for (const mutation of mutations) list.addBlind(() => backend.write(mutation));
@@ -148,7 +151,9 @@ async function commitOne(
   const work = toWork(commit, true);
   const watched: RowWork = async (tx) => {
     const result = await work(tx);
-    partsOf(tx).list.onApplied = shortLived(() => onApplied(sizeOfWrites(result.mutations)));
+    requireOperations(tx, WRITING_WHOLE).list.onApplied = shortLived(() =>
+      onApplied(sizeOfWrites(result.mutations)),
+    );
     return result;
   };
   const options = nonce === undefined ? RETRIES : { ...RETRIES, nonce };

@@ -46,8 +46,7 @@ import {
 import type { CallerMutation } from '../../base/mutation/index.ts';
 import { doneOf, toRequest, writesThrough, type Done } from '../../base/calls/batch.ts';
 import { deleteRange } from '../../base/calls/delete_range.ts';
-import { WRITE_IF_FOUND } from '../../base/calls/transaction_table.ts';
-import type { GuardingTable } from '../../base/calls/transaction_table.ts';
+import type { RecordOperations } from '../../base/calls/index.ts';
 import { entriesOf, outliving, putOf, readOf, tokenColumn, type Entry } from './hbase_entries.ts';
 import { KnownIndexes, isOutdated } from './known_indexes.ts';
 import { ownTable } from '../own_table.ts';
@@ -187,8 +186,8 @@ export function withoutIndexedWrites(tx: GroupTransaction, known: KnownIndexes):
     if (index !== undefined)
       throw bypass('a transaction', index, 'write its fields outside of one');
   };
-  const own = tx as GuardingTable;
-  const writes: Partial<GuardingTable> = {
+  const own = tx as RecordOperations;
+  const writes: Partial<RecordOperations> = {
     put(row, values, options) {
       check({ put: row, values, options });
       tx.put(row, values, options);
@@ -205,9 +204,9 @@ export function withoutIndexedWrites(tx: GroupTransaction, known: KnownIndexes):
       check({ increment: row, amounts });
       return tx.increment(row, amounts, options) as never;
     },
-    [WRITE_IF_FOUND](write) {
+    writeIfFound(write) {
       write.mutations.forEach(check);
-      return own[WRITE_IF_FOUND](write);
+      return own.writeIfFound(write);
     },
   };
   return overriding(own, writes);

@@ -25,8 +25,9 @@ const DUPLICATES_SHOWN_MAX = 100;
 /** Called after each step. It may throw to stop the work; a build can be resumed then. */
 export type OnProgress = ((progress: IndexProgress) => void) | undefined;
 
+/** Returns the backend of a Cellar store's table. */
 const hostOf = (db: PortableConnection, table: string): IndexHost =>
-  ownTable(db, table) as unknown as IndexHost;
+  ownTable(db, table).backend as IndexHost;
 
 /** Throws IllegalArgumentException for a connection to Cellar through HBase's protocol. */
 export function requireIndexSupport(db: PortableConnection, table: string): void {

@@ -1,4 +1,5 @@
 /** Compares an index with its records. */
+import type { OwnTable } from '../../base/calls/index.ts';
 import { equalBytes } from '../../base/cell/index.ts';
 import { IndexNotReadyException, incompleteIndexesOf } from '../../base/model/index.ts';
 import type {
@@ -6,7 +7,6 @@ import type {
   PortableConnection,
   Result,
   SteadyReads,
-  Table,
 } from '../../base/model/index.ts';
 import type { OnProgress } from './index_admin.ts';
 import { openReads } from './index_view.ts';
@@ -37,7 +37,7 @@ export async function verifyIndex(
     throw new IndexNotReadyException(
       `Cannot verify index ${name} of table ${table}: it is ${entries.index.state}`,
     );
-  const reads = await openReads(ownTable(db, table) as Table, undefined);
+  const reads = await openReads(ownTable(db, table) as OwnTable, undefined);
   try {
     let [records, entered, missing, found] = [0, 0, 0, 0];
     const columns = entries.columns.map((column) => column.name);

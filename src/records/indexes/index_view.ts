@@ -8,22 +8,24 @@ import {
   checkOptionNames,
   normalizeScan,
 } from '../../base/model/index.ts';
-import type { AsOf, GroupTransaction, IndexEntries, IndexHost } from '../../base/model/index.ts';
+import type { AsOf, GroupTransaction, IndexEntries } from '../../base/model/index.ts';
 import type { Result, ScanOptions, ScanSpec } from '../../base/model/index.ts';
 import type { PageOptions } from '../types/index.ts';
-import type { SteadyReads, Table } from '../../base/model/index.ts';
+import type { SteadyReads } from '../../base/model/index.ts';
 import { Fold } from '../types/fold.ts';
-import { countSpecOf, type FoldSpec } from '../types/fold_spec.ts';
-import { countOf, type GroupLists } from '../types/groups.ts';
+import { countSpecOf, type FoldSpec } from '../../base/model/fold_spec.ts';
+import { countOf } from '../types/groups.ts';
+import type { GroupLists } from '../../base/model/fold_spec.ts';
 import { DecodingScan, asScan } from '../types/typed_scan.ts';
-import { naming, namingAsync } from '../../base/model/shown_keys.ts';
+import { naming, namingAsync } from '../../base/model/table_errors.ts';
 import { readPage } from '../pages.ts';
 import type { ReadPlan, RecordReads } from '../record_reads.ts';
 import type { RecordSchema } from '../record_schema.ts';
-import { foldingTableOf, planTotals } from '../totals.ts';
+import { canFold, planTotals } from '../totals.ts';
 import { namingOperation } from '../../base/calls/watched_promise.ts';
 import { PagedScanner } from '../../base/calls/scanner.ts';
-import { PARTS, partsOf } from '../../base/calls/transaction_table.ts';
+import { RecordOperations, type OwnTable } from '../../base/calls/index.ts';
+import { notingRows, type UsesNow } from '../noted_reads.ts';
 import { VALUE_BOUNDS } from '../key_range.ts';
 import { encodeLookup, rangeOf, typedRangeOf } from './index_range.ts';
 import type { GivenRange, IndexRange } from './index_range.ts';
@@ -53,17 +55,18 @@ export interface IndexQuery<Plan = RecordRead> {
 
 /** Methods throw IllegalArgumentException, IndexNotReadyException, and as those of the table do. */
 export class IndexView {
-  readonly #source: Table | GroupTransaction;
+  readonly #source: OwnTable | GroupTransaction;
   readonly #known: KnownIndexes;
   readonly #name: string;
   readonly #reads: RecordReads;
   readonly #schema: RecordSchema;
+  readonly #uses: UsesNow;
 
   constructor(
-    source: Table | GroupTransaction,
+    source: OwnTable | GroupTransaction,
     known: KnownIndexes,
     name: string,
-    { schema, reads }: { schema: RecordSchema; reads: RecordReads },
+    { schema, reads, uses }: { schema: RecordSchema; reads: RecordReads; uses: UsesNow },
   ) {
     known.entriesOf(name);
     this.#source = source;
@@ -71,6 +74,7 @@ export class IndexView {
     this.#name = name;
     this.#reads = reads;
     this.#schema = schema;
+    this.#uses = uses;
   }
 
   get(values: unknown, given?: Given): Promise<unknown> {
@@ -107,7 +111,7 @@ export class IndexView {
     let query: IndexQuery<ReadPlan>;
     const open = (): PagedScanner =>
       scanIndex(
-        this.#source as Table,
+        this.#source as OwnTable,
         this.#known,
         this.#name,
         (query = this.#query(given, SCAN_NAMES)),
@@ -156,13 +160,11 @@ export class IndexView {
   #read<T>(asOf: AsOf | undefined, read: Read<T>): Promise<T> {
     const [source, known, name] = [this.#source, this.#known, this.#name];
     if ('check' in source) {
-      if (asOf !== undefined || !(PARTS in source))
+      if (asOf !== undefined || !(source instanceof RecordOperations))
         throw new IllegalArgumentException(
           "In a transaction, an index takes no asOf, and needs the transaction's own table",
         );
-      return partsOf(source).readAsOne((reads) =>
-        known.useAtOnce(name, (entries) => read(reads, entries)),
-      );
+      return source.readAsOne((reads) => known.useAtOnce(name, (entries) => read(reads, entries)));
     }
     return known.use(name, (entries) =>
       readSteadily(source, asOf, (reads) => read(reads, entries)),
@@ -174,12 +176,14 @@ export class IndexView {
     names: ReadonlySet<string>,
     selected?: [],
   ): Omit<IndexQuery<ReadPlan>, 'range'> {
+    // The records of an index lie anywhere in its table, so each read is one of the whole table.
+    const listener = this.#uses()?.scan({ asOf: given?.asOf ?? 'now' });
     if (given === undefined && selected === undefined)
-      return { plan: this.#reads.plan(undefined), asOf: undefined };
+      return { plan: notingRows(this.#reads.plan(undefined), listener), asOf: undefined };
     checkOptionNames(given ?? {}, names, 'a read through an index');
     const { where, select = selected, asOf } = given ?? {};
     const isWhole = where === undefined && select === undefined;
-    const plan = this.#reads.plan(isWhole ? undefined : { where, select });
+    const plan = notingRows(this.#reads.plan(isWhole ? undefined : { where, select }), listener);
     const entries = this.#known.entriesOf(this.#name);
     const options = select === undefined ? plan.options : withIndexed(plan.options, entries);
     return { plan: { ...plan, options }, asOf: asOf === 'now' ? undefined : copyArgument(asOf) };
@@ -222,29 +226,27 @@ const withIndexed = (options: ScanOptions, entries: IndexEntries): ScanOptions =
  * read has its own.
  */
 export function openReads(
-  table: Table,
+  table: OwnTable,
   asOf: AsOf | undefined,
 ): SteadyReads | Promise<SteadyReads> {
   if (asOf !== undefined && asOf !== 'now') return steadyReadsOf(table, asOf);
-  if ('atReadPoint' in table) return (table as unknown as IndexHost).atReadPoint();
-  return steadyReadsOf(table, undefined);
+  return table.backend.atReadPoint?.() ?? steadyReadsOf(table, undefined);
 }
 
 /** Returns the result of `IndexHost#readLocally` where that applies, and otherwise that of `ask`. */
 function locallyOr<T>(
-  table: Table,
+  { backend }: OwnTable,
   asOf: AsOf | undefined,
   read: (reads: SteadyReads) => T | Promise<T>,
   ask: () => T | Promise<T>,
 ): T | Promise<T> {
-  const host = table as Table & Partial<IndexHost>;
-  if (asOf !== undefined || host.readLocally === undefined) return ask();
-  return host.readLocally(read, async () => ask());
+  if (asOf !== undefined || backend.readLocally === undefined) return ask();
+  return backend.readLocally(read, async () => ask());
 }
 
 /** Returns the result of `read`, whose reads see one state. */
 function readSteadily<T>(
-  table: Table,
+  table: OwnTable,
   asOf: AsOf | undefined,
   read: (reads: SteadyReads) => T | Promise<T>,
 ): T | Promise<T> {
@@ -267,7 +269,7 @@ function foldingWalk(table: string, { plan, range }: IndexQuery, spec: FoldSpec)
 
 /** Folds the records of a range: in the store, unless that cannot, or the read is short and local. */
 export function foldIndex(
-  table: Table,
+  table: OwnTable,
   known: KnownIndexes,
   name: string,
   query: IndexQuery,
@@ -276,13 +278,13 @@ export function foldIndex(
   const { plan, range, asOf } = query;
   const { from, to, limit, signal } = normalizeScan(range.scan);
   const walking = foldingWalk(known.table, query, spec);
-  const store = limit === Infinity ? foldingTableOf(table, plan.decoder) : null;
+  const isInStore = limit === Infinity && canFold(table, plan.decoder);
   return known.use(name, (entries) => {
     const walk = (reads: SteadyReads): GroupLists | Promise<GroupLists> => walking(reads, entries);
-    if (store === null) return readSteadily(table, asOf, walk);
+    if (!isInStore) return readSteadily(table, asOf, walk);
     const index = { id: entries.index.id, from, to, bounded: range.bounded };
     const options = { signal, ...(asOf !== undefined && { asOf }), ...plan.options };
-    return locallyOr(table, asOf, walk, () => store.fold(options, { index, ...spec }));
+    return locallyOr(table, asOf, walk, () => table.backend.fold!(options, { index, ...spec }));
   });
 }
 
@@ -327,7 +329,7 @@ function specFromCursor(part: ScanOptions): ScanSpec {
 
 /** Returns a scanner of the records in the order of an index. It pins its read point until it ends. */
 export function scanIndex(
-  table: Table,
+  table: OwnTable,
   known: KnownIndexes,
   name: string,
   { plan, range, asOf }: IndexQuery,

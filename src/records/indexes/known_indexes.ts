@@ -6,12 +6,7 @@ import {
   IndexNotReadyException,
 } from '../../base/model/index.ts';
 import { isOnHBase, isSameDefinition, readIndexes, shown } from '../../base/model/index.ts';
-import type {
-  IndexHolder,
-  IndexHost,
-  PortableConnection,
-  SavedIndex,
-} from '../../base/model/index.ts';
+import type { IndexHolder, PortableConnection, SavedIndex } from '../../base/model/index.ts';
 import { keyedTableOf, type KeyedTable } from '../../base/model/shown_keys.ts';
 import { ownTable } from '../own_table.ts';
 
@@ -73,11 +68,13 @@ export class KnownIndexes {
     if (this.#saved.some((one) => one.name === name)) {
       throw new IllegalArgumentException(
         `Cannot read index ${name} of table ${this.table}: this declaration leaves it out. Add it to the option indexes`,
+        { table: this.table },
       );
     }
     const known = this.#saved.map((one) => one.name).join(', ') || 'none';
     throw new IllegalArgumentException(
       `Table ${this.table} has no index ${shown(name)}; its indexes are: ${known}`,
+      { table: this.table },
     );
   }
 
@@ -114,7 +111,7 @@ export class KnownIndexes {
   #take(saved: readonly SavedIndex[]): void {
     this.#saved = saved;
     if (saved.some(({ isUnique }) => isUnique))
-      (ownTable(this.db, this.table) as Partial<IndexHost>).noteUniqueIndex?.();
+      ownTable(this.db, this.table).backend.noteUniqueIndex?.();
     for (const index of saved) {
       const known = this.#readable.get(index.name)?.index;
       if (known === undefined || index.state !== 'ready' || !isSameDefinition(known, index))

@@ -1,10 +1,11 @@
 /** Reads through an index for the tools, which have a table's saved types but not its declaration. */
+import type { OwnTable } from '../../base/calls/index.ts';
 import { toError } from '../../io/index.ts';
 import { IllegalArgumentException, encodeShown, splitParts } from '../../base/model/index.ts';
 import type { IndexEntries, PortableConnection, Result } from '../../base/model/index.ts';
 import type { Page } from '../types/index.ts';
-import type { ScanOptions, Scanner, Table } from '../../base/model/index.ts';
-import { countSpecOf } from '../types/fold_spec.ts';
+import type { ScanOptions, Scanner } from '../../base/model/index.ts';
+import { countSpecOf } from '../../base/model/fold_spec.ts';
 import { countOf } from '../types/groups.ts';
 import { refuseUnsetPrefix } from '../../base/calls/reads.ts';
 import { rowFilterOf } from '../value_filters.ts';
@@ -29,16 +30,16 @@ export type UntypedRange = Pick<
 
 /** Methods throw IllegalArgumentException, IndexNotReadyException, and as a scan does. */
 export class UntypedIndex {
-  readonly #table: Table;
+  readonly #table: OwnTable;
   readonly #known: KnownIndexes;
   readonly #name: string;
 
   static async open(db: PortableConnection, table: string, name: string): Promise<UntypedIndex> {
     const known = KnownIndexes.of(db, table, await db.admin.describeTable(table));
-    return new UntypedIndex(ownTable(db, table) as Table, known, name);
+    return new UntypedIndex(ownTable(db, table) as OwnTable, known, name);
   }
 
-  private constructor(table: Table, known: KnownIndexes, name: string) {
+  private constructor(table: OwnTable, known: KnownIndexes, name: string) {
     this.#table = table;
     this.#known = known;
     this.#name = name;

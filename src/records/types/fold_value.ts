@@ -4,7 +4,7 @@ import { NO_BYTES, NO_WORDS, wordsOf } from '../../base/cell/index.ts';
 import type { PartForm } from '../../base/model/saved_types/key_parts.ts';
 import { sizeOfType } from '../../base/model/saved_types/values.ts';
 import { DATE_MS_MAX } from '../../base/model/times.ts';
-import type { FoldInput, FoldType } from './fold_spec.ts';
+import type { FoldInput, FoldType } from '../../base/model/fold_spec.ts';
 import { isAscii } from '../../base/model/saved_types/in_place.ts';
 
 const SIGN = 0x80;

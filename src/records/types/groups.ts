@@ -7,21 +7,13 @@
  * bits, the highest first, which stay exact for 2^37 rows. A double has its sum and its rounding error.
  */
 import { IllegalArgumentException } from '../../base/model/errors.ts';
-import type { FoldSpec } from './fold_spec.ts';
+import type { FoldSpec, GroupLists } from '../../base/model/fold_spec.ts';
 
 export const SUM_WIDTH = 4;
 const GROUPS_BYTES_MAX = 32 * 1024 * 1024;
 /** These estimates include the objects that `aggregate` returns. */
 const GROUP_BYTES = 200;
 const VALUE_BYTES = 32;
-
-/** The groups of some rows. */
-export interface GroupLists {
-  readonly names: string[];
-  readonly numbers: number[];
-  /** For each group, its least values and then its greatest. */
-  readonly extremes: (string | null)[];
-}
 
 /** Returns the number of rows of a fold without `groupBy`. */
 export const countOf = ({ numbers }: GroupLists): number => numbers[0] ?? 0;

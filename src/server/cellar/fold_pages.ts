@@ -3,7 +3,7 @@
  * groups in place of rows.
  */
 import type { ScanOptions } from '../../base/model/index.ts';
-import { parseFoldSpec, type FoldSpec } from '../../records/types/fold_spec.ts';
+import { parseFoldSpec, type FoldSpec } from '../../base/model/fold_spec.ts';
 import { Groups, type FoldStep } from '../../records/types/groups.ts';
 import type { Caller } from '../../core/engine/index.ts';
 import type { Pool, RequestMemory } from '../memory/index.ts';

@@ -48,6 +48,7 @@ export async function getMany(
     if (bytes > GET_MANY_BYTES_MAX && hasManyGets(rows)) {
       throw new DoNotRetryIOException(
         `getMany of table ${name} returns more than ${GET_MANY_BYTES_MAX} bytes: ask for fewer rows, or scan`,
+        { table: name },
       );
     }
     if (results.push(...part) === rows.length) break;

@@ -1,19 +1,21 @@
 /** Calls methods by name, from a fixed list. */
-import { ADMIN_CHECKS, TRANSACTIONS_CHECKS, XA_CHECKS } from '../../base/calls/index.ts';
-import { tableMethodsWhere } from '../../base/calls/index.ts';
+import {
+  ADMIN_CHECKS,
+  TRANSACTIONS_CHECKS,
+  XA_CHECKS,
+  type OwnTable,
+} from '../../base/calls/index.ts';
 import { IllegalArgumentException, Mistakes, shown } from '../../base/model/index.ts';
 
 export const methodNames = (names: string): ReadonlySet<unknown> => new Set(names.split(/\s+/));
 
-/** The last three are no part of the API. */
-export const TABLE: ReadonlySet<unknown> = new Set([
-  ...tableMethodsWhere(({ isSent, writes }) => isSent === true && writes === undefined),
-  ...methodNames('fillIndex completeIndex refreshIndex'),
-]);
+export const TABLE_READS: ReadonlySet<unknown> = methodNames('get getMany exists count explain');
+/** These are no part of the API, but of a table's backend. */
+const INDEX_STEPS: ReadonlySet<unknown> = methodNames('fillIndex completeIndex refreshIndex');
+export const TABLE: ReadonlySet<unknown> = new Set([...TABLE_READS, ...INDEX_STEPS]);
 /** The methods of a table whose arguments are packed. */
-export const WRITES: ReadonlySet<unknown> = new Set(
-  tableMethodsWhere(({ isSent, writes }) => isSent === true && writes !== undefined),
-);
+export const WRITES: ReadonlySet<unknown> = methodNames(`put replace increment append delete batch
+  mutateRow mutateRows checkAndMutate`);
 /** A folder's holder calls all of them with its caller's own arguments. */
 export const OWN_TABLE: ReadonlySet<unknown> = new Set([...TABLE, ...WRITES]);
 export const CONNECTION: ReadonlySet<unknown> = methodNames(`tso files regions status sync listPins
@@ -54,8 +56,10 @@ export function callMethod(
 ): unknown {
   if (!allowed.has(method))
     throw new IllegalArgumentException(`the method ${shown(method)} is unknown`);
-  const call = Reflect.get(object, method as string) as () => unknown;
   // The tables of a `Caller` report nothing anyway.
-  if (allowed === TABLE || allowed === OWN_TABLE) return Reflect.apply(call, object, args);
-  return Mistakes.serving((): unknown => Reflect.apply(call, object, args));
+  const isTable = allowed === TABLE || allowed === OWN_TABLE;
+  const self = isTable && INDEX_STEPS.has(method) ? (object as OwnTable).backend : object;
+  const call = Reflect.get(self, method as string) as () => unknown;
+  if (isTable) return Reflect.apply(call, self, args);
+  return Mistakes.serving((): unknown => Reflect.apply(call, self, args));
 }

@@ -12,7 +12,7 @@ import type {
 } from '../../base/model/index.ts';
 import { isDelta, malformedPacked } from '../../base/mutation/index.ts';
 import type { RegionBounds } from '../../base/mutation/index.ts';
-import { partsOf } from '../../base/calls/index.ts';
+import { operationsOf } from '../../base/calls/index.ts';
 import type { ReadMeter } from '../../base/calls/index.ts';
 import type {
   CallOutcome,
@@ -23,7 +23,8 @@ import type {
   TransactStep,
   WorkStep,
 } from '../../protocol/cellar/index.ts';
-import { methodOfMutation, unpackMutations } from '../../protocol/cellar/index.ts';
+import { unpackMutations } from '../../protocol/cellar/index.ts';
+import { methodOfMutation } from '../../base/mutation/index.ts';
 import type { CallLists } from './call_list.ts';
 import type { CallMemory } from './call_memory.ts';
 import { callMethod, methodNames } from './methods.ts';
@@ -223,7 +224,7 @@ export class DrivenTransaction {
     const [mutation, surplus] = unpackMutations(args[0], this.#hidden);
     if (surplus !== undefined || methodOfMutation(mutation!) !== method)
       throw malformedPacked("it does not fit the call's method");
-    const parts = partsOf(target);
+    const parts = operationsOf(target)!;
     return Mistakes.serving(() =>
       isDelta(mutation!) ? parts.changeSent(mutation!) : parts.writeSent(mutation!),
     );

@@ -68,10 +68,10 @@ function runGroup(
     };
     if (left === 0) resolve(ended);
     for (let index = 0; index < writes.length; index++) {
-      const { table, method, request } = writes[index]!;
+      const { table, request } = writes[index]!;
       try {
         if (isError(request)) throw request;
-        caller.write(table as string, method, request).then(
+        caller.write(table as string, request).then(
           (result) => end(index, toSentOutcome(result, request.conditions.length > 0)),
           (error: unknown) => end(index, toError(error)),
         );

@@ -1,5 +1,6 @@
 /** The gateways that a server or `cellar gateway` can open. Flags and the banner come from this list. */
-import { Mistakes, REPORTER, reportingTo } from '../../base/model/index.ts';
+import { BackendTable } from '../../base/calls/index.ts';
+import { Mistakes } from '../../base/model/index.ts';
 import type { PortableTable } from '../../base/model/index.ts';
 import { overriding } from '../../io/index.ts';
 import type { ProtocolServer } from '../net/protocol_server.ts';
@@ -23,10 +24,8 @@ interface GatewayKind {
 
 /** HBase's clients keep HBase's rules, so none of their requests is a mistake of the connection. */
 function forClients(context: GatewayContext): GatewayContext {
-  const table = (name: string): PortableTable => {
-    const own = context.connection.table(name);
-    return REPORTER in own ? reportingTo(Mistakes.IGNORED, own) : own;
-  };
+  const table = (name: string): PortableTable =>
+    BackendTable.own(context.connection.table(name), Mistakes.IGNORED);
   return { ...context, connection: overriding(context.connection, { table }) };
 }
 

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { RequestMemory } from '../memory/index.ts';
 import { Fixtures, StoreConnection, isFixture, openEmbedded } from '../../embedded/index.ts';
 import type { Logger } from '../../core/engine/index.ts';
-import { SERVER_CHECKS, checkSlowRequestMs, withChecks } from '../../base/calls/index.ts';
+import { SERVER_CHECKS, checkCall, checkSlowRequestMs } from '../../base/calls/index.ts';
 import { checkGatewayLimits, resolveGatewayLimits } from '../gateway/index.ts';
 import { realEnv } from '../../io/index.ts';
 import type { Env, FileSystem } from '../../io/index.ts';
@@ -160,7 +160,6 @@ class Server implements KillableServer {
     lasting: LastingState,
   ) {
     this.connection = connection;
-    withChecks(this, SERVER_CHECKS, connection);
     this.#fixtures = lasting.fixtures ?? new Fixtures(connection);
     this.#lasting = lasting;
     const store = connection instanceof StoreConnection ? connection.service : null;
@@ -448,12 +447,14 @@ class Server implements KillableServer {
     this.#place.advertised = address;
   }
 
-  keepFixture(name: string): Promise<void> {
+  async keepFixture(name: string, ...rest: []): Promise<void> {
+    checkCall(SERVER_CHECKS, 'keepFixture', [name, ...rest], this.connection);
     return this.#fixtures.keep(name);
   }
 
-  reset(fixture?: string): Promise<void> {
-    return this.#fixtures.reset(fixture);
+  async reset(...args: [fixture?: string]): Promise<void> {
+    checkCall(SERVER_CHECKS, 'reset', args, this.connection);
+    return this.#fixtures.reset(args[0]);
   }
 
   async renew(): Promise<void> {

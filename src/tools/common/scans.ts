@@ -1,4 +1,5 @@
 /** Scans within a long job. */
+import { BackendTable, toScan } from '../../base/calls/index.ts';
 import { EmbeddedConnection, EmbeddedTable } from '../../core/engine/index.ts';
 import { canonicalTableName } from '../../base/model/index.ts';
 import type { Connection, PortableTable, ScanOptions, Scanner } from '../../base/model/index.ts';
@@ -12,14 +13,21 @@ export function scanFor(
   options: ScanOptions,
   form?: ResultForm,
 ): Scanner {
-  if (!(table instanceof EmbeddedTable)) return table.scan(options);
-  return table.scan(options, () => work.check(), form);
+  const { backend } = BackendTable.own(table);
+  if (!(backend instanceof EmbeddedTable)) return table.scan(options);
+  // Most long jobs copy whole cells.
+  return backend.scan(toScan(options), form ?? 'packed', () => work.check());
 }
 
 /** A count that a stop ends. */
-export function countFor(work: Work, table: PortableTable, options: ScanOptions): Promise<number> {
-  if (!(table instanceof EmbeddedTable)) return table.count(options);
-  return table.count(options, () => work.check());
+export async function countFor(
+  work: Work,
+  table: PortableTable,
+  options: ScanOptions,
+): Promise<number> {
+  const { backend } = BackendTable.own(table);
+  if (!(backend instanceof EmbeddedTable)) return table.count(options);
+  return backend.run('count', () => backend.count(toScan(options), () => work.check()));
 }
 
 /** About how many bytes a scan of these tables goes through: that of their files. 0 for a store that does not say. */

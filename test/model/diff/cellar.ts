@@ -1,4 +1,5 @@
 /** Cellar as a side of the comparison: the embedded engine on a file system in memory, which outlives the connection. */
+import { BackendTable } from '../../../src/base/calls/index.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openEngine } from '../../../src/core/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/core/engine/index.ts';
@@ -39,7 +40,7 @@ import type {
 } from './commands.ts';
 import { specOf } from './filters.ts';
 import { writeLoadFiles } from './load_files.ts';
-import { Mistakes, reportingTo } from '../../../src/base/model/index.ts';
+import { Mistakes } from '../../../src/base/model/index.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 const text = (data: Uint8Array): string => Buffer.from(data).toString('latin1');
@@ -127,7 +128,7 @@ export class CellarSide implements Side {
 
   async run(name: string, lanes: readonly (readonly object[])[]): Promise<Answer[][]> {
     // The commands are those of HBase's client, whose results the Node API may refuse.
-    const table = reportingTo(Mistakes.IGNORED, (await this.open()).table(name));
+    const table = BackendTable.own((await this.open()).table(name), Mistakes.IGNORED);
     return Promise.all(
       lanes.map(async (lane) => {
         const answers: Answer[] = [];

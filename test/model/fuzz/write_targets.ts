@@ -73,9 +73,9 @@ export const packedWrites: FuzzTarget = {
       for (const one of await caller.batch(read.batch, 'fx', {}))
         if (!one.ok) assert.ok(one.error instanceof StoreException, one.error);
     } else {
-      for (const { table, method, request } of read.group) {
+      for (const { table, request } of read.group) {
         if (isError(request)) assert.ok(request instanceof StoreException, request);
-        else await unlessRefused(() => caller.write(table as string, method, request));
+        else await unlessRefused(() => caller.write(table as string, request));
       }
     }
     // A flush and a scan check the order and the form of all that was stored.

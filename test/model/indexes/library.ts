@@ -2,5 +2,6 @@
 export * from '../../../src/index.ts';
 export { resumeOrRebuild } from '../../../src/records/index.ts';
 export { cancelPush, pullTables, pushStore } from '../../../src/tools/migration/index.ts';
-export { Mistakes, readIndexes, reportingTo } from '../../../src/base/model/index.ts';
+export { BackendTable } from '../../../src/base/calls/index.ts';
+export { Mistakes, readIndexes } from '../../../src/base/model/index.ts';
 export { TestMachine } from '../../../src/testing/index.ts';

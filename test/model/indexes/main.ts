@@ -45,6 +45,7 @@ async function runSeeds(way: Way): Promise<boolean> {
     'records',
     'records/types',
     'tools/migration',
+    'base/calls',
     'base/model',
     'testing',
     '.',

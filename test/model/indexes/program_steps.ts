@@ -125,11 +125,11 @@ export async function transact(p: Program, operations = chooseOperations(p)) {
     for (const name of indexes.filter((one) => !next.hasDuplicate(one))) compareIndex(name, {});
     for (const done of reads) await done;
   };
-  const { Mistakes, reportingTo } = p.setting.library;
+  const { BackendTable, Mistakes } = p.setting.library;
   // The bare target of a client's call covers its whole region.
-  if (prefix) reportingTo(Mistakes.IGNORED, outside.raw);
+  const ofClient = { table: () => BackendTable.own(outside.raw, Mistakes.IGNORED) };
   const running = prefix
-    ? outside.transact(prefix, work)
+    ? outside.within(ofClient).transact(prefix, work)
     : p.db.transact((tx) => work(outside.within(tx)));
   const outcome = await running.then(
     () => null,

@@ -3,7 +3,8 @@
  * `{ processed, cells }`. To add anything that offers a `Table`, such as a remote connection or a
  * gateway client, spread `tablePaths(name, open)` into `PATHS`.
  */
-import { Mistakes, reportingTo, splitColumn, toValueBytes } from '../../../src/base/model/index.ts';
+import { BackendTable } from '../../../src/base/calls/index.ts';
+import { Mistakes, splitColumn, toValueBytes } from '../../../src/base/model/index.ts';
 import { needsNewest } from '../../../src/base/mutation/index.ts';
 import { AHEAD, cellText, cellsOf, destroy, isDelta, kindOf } from './harness.ts';
 import { REST_PATH } from './rest_paths.ts';
@@ -25,7 +26,7 @@ export function tablePaths(prefix, open, supports = () => true) {
     supports: (step) => own(step) && supports(step),
     run: async (context, args) => {
       // Every path must give HBase's results, also where a program's call is refused.
-      const table = reportingTo(Mistakes.IGNORED, await open(context, args.tableName));
+      const table = BackendTable.own(await open(context, args.tableName), Mistakes.IGNORED);
       const answer = call(table, args);
       destroy(args);
       const { processed, result } = await answer;

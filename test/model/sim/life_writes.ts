@@ -1,5 +1,6 @@
 /** How a life writes: each request with what it asks for, what it was answered, and what could be said about that at once. */
-import { Mistakes, reportingTo } from '../../../src/base/model/index.ts';
+import { BackendTable } from '../../../src/base/calls/index.ts';
+import { Mistakes } from '../../../src/base/model/index.ts';
 import type { Mutation, OperationOutcome, Result } from '../../../src/base/model/index.ts';
 import { resultText } from './cells.ts';
 import { show } from './checker.ts';
@@ -237,4 +238,4 @@ function nonceKey({ group, nonce }: { group: bigint; nonce: bigint }): string {
 }
 
 /** The engine also serves HBase's clients, so it gets the writes that the Node API would refuse. */
-const unchecked = <T extends object>(table: T): T => reportingTo(Mistakes.IGNORED, table);
+const unchecked = <T extends object>(table: T): T => BackendTable.own(table, Mistakes.IGNORED);

@@ -1,6 +1,6 @@
-/** A wrapped method of a table behaves like the one that the source shows, on every backend. */
+/** The methods of a table, as a program handles them, on every backend. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { codecs, declareTable, open } from '../../../src/index.ts';
+import { codecs, declareTable, open, typedTable } from '../../../src/index.ts';
 import { BACKENDS, dropAll, uniqueName } from '../../support/backends.ts';
 import type { Opened } from '../../support/backends.ts';
 
@@ -27,15 +27,61 @@ describe.each(BACKENDS)('$name', (backend) => {
     expect((await refusal.catch((error) => error)).stack).toMatch(/\n +at (\w+\.)?delete \(/);
   });
 
-  test('a typed table works when it is destructured or spread, and a spy sees its calls', async () => {
+  test('a table works when it is destructured or spread', async () => {
     const { put, delete: remove, transact } = users;
-    const spy = vi.spyOn(users.raw, 'delete');
     await put('a', { n: 'x' });
     await transact('a', async (tx) => ({ ...tx }).put('a', { n: 'y' }));
     expect(await { ...users }.get('a')).toEqual({ n: 'y' });
     await remove('a');
-    expect([spy.mock.calls.length, await users.count()]).toEqual([1, 0]);
-    spy.mockRestore();
+    const { put: putCell, exists } = db.table(name);
+    expect(await exists('a')).toBe(false);
+    await putCell('a', CELL);
+    expect((await { ...db.table(name) }.get('a')).text('d:n')).toBe('x');
+  });
+
+  test("a spy sees the program's own calls, and none that Cellar makes for another", async () => {
+    using deletes = vi.spyOn(users.raw, 'delete');
+    using scans = vi.spyOn(users.raw, 'scan');
+    using puts = vi.spyOn(users, 'put');
+    await users.put('a', { n: 'x' });
+    await users.delete('a');
+    await users.raw.delete('b');
+    await users.raw.deleteRange({ prefix: 'c' });
+    expect([deletes, scans, puts].map(({ mock }) => mock.calls)).toEqual([
+      [['b']],
+      [],
+      [['a', { n: 'x' }]],
+    ]);
+  });
+
+  test.each([
+    ['a spread copy', (table, put) => ({ ...table, put })],
+    ['an heir', (table, put) => Object.assign(Object.create(table), { put })],
+    [
+      'a proxy',
+      (table, put) => new Proxy(table, { get: (_, key) => (key === 'put' ? put : table[key]) }),
+    ],
+  ])('a typed view of %s calls its methods', async (_, wrap) => {
+    const table = db.table(name);
+    const put = vi.fn(table.put);
+    const view = typedTable(wrap(table, put), { 'd:n': codecs.text });
+    await view.put('w', { 'd:n': 'x' });
+    await view.update('w', { 'd:n': 'y' });
+    await view.transact('w', async (tx) => tx.update('w', { 'd:n': 'z' }));
+    expect(await view.scan({ prefix: 'w' }).toArray()).toMatchObject([{ values: { 'd:n': 'z' } }]);
+    expect(await view.aggregate({ prefix: 'w' })).toMatchObject({ count: 1 });
+    expect(put).toHaveBeenCalledOnce();
+    await view.delete('w');
+  });
+
+  test('a typed view of a wrapper of tx reads and puts, and refuses an update', async () => {
+    const { value } = await users.raw.transact('t', async (tx) => {
+      const view = users.within({ ...tx });
+      view.put('t', { n: 'x' });
+      expect(() => view.update('t', { n: 'y' })).toThrow("use the transaction's own table");
+      return view.get('t');
+    });
+    expect([value, await users.get('t')]).toEqual([{ n: 'x' }, { n: 'x' }]);
   });
 });
 

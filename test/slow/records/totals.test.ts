@@ -4,7 +4,7 @@ import { afterEach, describe, expect, onTestFinished, test, vi, type MockInstanc
 import { codecs, connect, declareTable, mapOf, open, openShared } from '../../../src/index.ts';
 import { orderedKey, required, startServer, typedTable } from '../../../src/index.ts';
 import { Fold } from '../../../src/records/types/fold.ts';
-import { countSpecOf } from '../../../src/records/types/fold_spec.ts';
+import { countSpecOf } from '../../../src/base/model/fold_spec.ts';
 import { Groups } from '../../../src/records/types/groups.ts';
 import { planTotals } from '../../../src/records/totals.ts';
 import { RecordSchema } from '../../../src/records/record_schema.ts';

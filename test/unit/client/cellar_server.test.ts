@@ -104,8 +104,7 @@ test('every method of an embedded store but getSync is there', async () => {
   ]);
   expect(missing(store.admin, db.admin)).toEqual([]);
   expect(missing(store.backups, db.backups)).toEqual([]);
-  // This one serves the HTTP route, and is no part of XaResource.
-  expect(missing(store.xa, db.xa)).toEqual(['rollbackStatus']);
+  expect(missing(store.xa, db.xa)).toEqual([]);
   expect(missing(store.table('t'), db.table('t'))).toEqual(['getSync']);
 });
 

@@ -26,7 +26,7 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'Scanners that keep their cursors': 'core/engine/read/open_scans.ts#SCANS_ACTIVE_MAX',
   'Scanners idle inside a row': 'core/engine/read/open_scans.ts#SCANS_IN_ROW_MAX',
   'Groups of one `aggregate`': 'records/types/groups.ts#GROUPS_BYTES_MAX',
-  'Names in one option of `aggregate`': 'records/types/fold_spec.ts#LIST_LENGTH_MAX',
+  'Names in one option of `aggregate`': 'base/model/fold_spec.ts#LIST_LENGTH_MAX',
   'Depth of nested filters': 'base/filter/build.ts#DEPTH_MAX',
   'Items in the lists of a filter over RPC': 'protocol/hbase/filter_message.ts#ITEMS_MAX',
   'Instructions of a regular expression': 'base/filter/regex/compiler.ts#PROGRAM_LENGTH_MAX',

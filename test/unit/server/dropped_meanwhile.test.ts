@@ -1,16 +1,17 @@
 /** A call on all tables leaves out a table that another client drops during the call. */
+import { HBaseAdmin } from '../../../src/client/hbase/admin.ts';
 import { expect, test } from 'vitest';
 import { scanMeta } from '../../../src/cli/shell/meta_table.ts';
 import { connect } from '../../../src/index.ts';
 import { served } from './gateway/thrift/support.ts';
 
 /** Creates the table `a`, and drops it just before the next call of `method` returns. */
-async function dropDuring(admin, method) {
+async function dropDuring(admin, method, owner = admin) {
   await admin.createTable({ name: 'a', families: ['f'] });
-  const original = admin[method].bind(admin);
-  admin[method] = async (...args) => {
-    admin[method] = original;
-    const result = await original(...args);
+  const original = owner[method];
+  owner[method] = async function (...args) {
+    owner[method] = original;
+    const result = await original.apply(this, args);
     await admin.disableTable('a');
     await admin.dropTable('a');
     return result;
@@ -40,7 +41,7 @@ test("a flush through HBase's protocol, unless it names the table", async () => 
   await using s = await served({}, { port: 0, thrift: {} });
   await using db = await connect(`hbase+rpc://${s.server.addresses.rpc}`, { native: true });
   await s.table.put('r', { 'f:q': 'v' });
-  await dropDuring(db.admin, 'listTables');
+  await dropDuring(db.admin, 'listTables', HBaseAdmin.prototype);
   await db.admin.flush();
   expect(await s.server.connection.regions('t')).toMatchObject([{ storeFileCells: 1 }]);
   await expect(db.admin.flush('a')).rejects.toMatchObject({ name: 'TableNotFoundException' });

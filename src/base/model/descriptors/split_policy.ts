@@ -100,14 +100,6 @@ export function splitPolicyOf(
 export const isAllowed = (what: 'split' | 'merge', { attributes }: TableSchema): boolean =>
   attributes[what === 'split' ? 'SPLIT_ENABLED' : 'MERGE_ENABLED']?.toLowerCase() !== 'false';
 
-/** The method of an embedded store's table that returns its present groups. No class declares it. */
-export const SPLIT_GROUPS: unique symbol = Symbol('split groups');
-
-export interface KnowingGroups {
-  /** Returns null for a wrapper that has inherited it. Throws as a write to the table does. */
-  [SPLIT_GROUPS]?(): SplitGroups | null;
-}
-
 /**
  * Returns the groups of a table's policy. A table that cannot split is one group, and so is one with
  * a class that is unknown here, which may keep any rows together.

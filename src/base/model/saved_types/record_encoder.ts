@@ -3,7 +3,7 @@ import { compareBytes, putU32 } from '../../cell/index.ts';
 import { booleanBytes } from './values.ts';
 import { IllegalArgumentException } from '../errors.ts';
 import type { ReadSpec } from '../read_spec.ts';
-import type { Bytes, Value, Values } from '../requests.ts';
+import type { Value, Values } from '../requests.ts';
 import { splitColumn, type Result } from '../result.ts';
 import { toValueBytes } from '../values.ts';
 import type { Codec } from './codecs.ts';
@@ -35,23 +35,6 @@ export interface RecordChange {
   /** Null if every result is a record. */
   readonly keeps: ((result: Result) => boolean) | null;
 }
-
-/**
- * As `Table#put` without options, or as the method of `change`. Returns null if the write has to take
- * that method. May throw.
- */
-export type RankedRecordSink = (
-  row: Bytes,
-  record: RankedRecord,
-  change?: RecordChange,
-) => Promise<bigint> | null;
-
-/**
- * Makes the writers of the tables that encode a record without the `Values` in between. They are no
- * methods, so that a program's wrapper of a table gets every put. A value must not refer to its table,
- * or V8 keeps each short-lived `db.table()` until a full collection.
- */
-export const RECORD_WRITERS: WeakMap<object, (table: object) => RankedRecordSink> = new WeakMap();
 
 const TRUE = booleanBytes(true);
 const FALSE = booleanBytes(false);

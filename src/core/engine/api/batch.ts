@@ -5,7 +5,7 @@
  * later call overtakes one. With a unique index they keep their order across rows too (`BatchOrder`).
  */
 import { isError } from '../../../io/index.ts';
-import { WriteRequest, failed, toRequest } from '../../../base/calls/index.ts';
+import { WriteRequest, failed } from '../../../base/calls/index.ts';
 import type { BatchRequest, GetRequest } from '../../../base/calls/index.ts';
 import { mapKeyOf } from '../../../base/cell/index.ts';
 import { toRow } from '../../../base/model/index.ts';
@@ -163,13 +163,16 @@ class Batch<T> {
 const toOperationResult = (result: Result | null): OperationResult => ({ tso: null, result });
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
 
-export const GIVEN_OPERATIONS: OperationForm<Operation> = {
+/** Returns the form of a caller's own operations. */
+export const givenOperations = (
+  toRequest: (operation: Operation) => BatchRequest,
+): OperationForm<Operation> => ({
   isGet: (operation) => isObject(operation) && 'get' in operation,
   isPutOrDelete: (operation) =>
     isObject(operation) && ('put' in operation || 'delete' in operation),
   rowOf: (operation) => toRow(rowOf(operation as Mutation)),
   toRequest,
-};
+});
 
 export const SENT_OPERATIONS: OperationForm<SentOperation> = {
   isGet: (operation) => 'kind' in operation && operation.kind === 'get',

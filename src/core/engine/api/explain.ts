@@ -2,14 +2,12 @@
  * Explains a read: which regions, memstores and files it read or skipped, which blocks it used, and
  * why cells were hidden. The ordinary read runs, and its results are counted and discarded.
  */
-import { checkExplainTarget, toRead, toScan } from '../../../base/calls/index.ts';
+import type { ExplainRequest, ReadRequest, ScanRequest } from '../../../base/calls/index.ts';
 import { END, WAIT, compareBytes, joinHalves } from '../../../base/cell/index.ts';
-import { toRow } from '../../../base/model/index.ts';
 import type {
   BlockCounts,
   BlocksRead,
   CellCounts,
-  ExplainTarget,
   ExplainTotals,
   FamilyExplanation,
   HiddenCells,
@@ -81,15 +79,14 @@ class RegionCounters implements ScanTally {
   }
 }
 
-/** Explains a read. Throws as the read does, and IllegalArgumentException for a bad target. */
+/** Explains a read. Throws as the read does. */
 export async function explainRead(
   engine: RegionServer,
   tableName: string,
-  target: ExplainTarget,
+  request: ExplainRequest,
 ): Promise<ReadExplanation> {
-  const wanted = checkExplainTarget(target);
   const run = new Explainer(engine);
-  return 'get' in wanted ? run.get(tableName, wanted) : run.scan(tableName, wanted);
+  return 'row' in request ? run.get(tableName, request.row, request) : run.scan(tableName, request);
 }
 
 class Explainer {
@@ -103,14 +100,10 @@ class Explainer {
     this.#startMs = engine.env.clock.monotonicMs();
   }
 
-  async get(
-    tableName: string,
-    target: Extract<ExplainTarget, { get: unknown }>,
-  ): Promise<ReadExplanation> {
+  async get(tableName: string, row: Uint8Array, request: ReadRequest): Promise<ReadExplanation> {
     const { reads } = this.#engine;
-    const row = toRow(target.get);
-    const spec = prepareFilter(toRead(target.options).spec);
-    const moment = await reads.moment(spec, target.options?.asOf);
+    const spec = prepareFilter(request.spec);
+    const moment = await reads.moment(spec, request.asOf);
     const table = reads.table(tableName, spec);
     for (const { family } of spec.families ?? []) table.familyIndex(family);
     const hold = reads.hold(moment);
@@ -125,13 +118,10 @@ class Explainer {
     return this.#explanation('get', table, moment, () => 'key range');
   }
 
-  async scan(
-    tableName: string,
-    target: Extract<ExplainTarget, { scan: unknown }>,
-  ): Promise<ReadExplanation> {
+  async scan(tableName: string, request: ScanRequest): Promise<ReadExplanation> {
     const { reads } = this.#engine;
-    const spec = prepareScan(toScan(target.scan).spec);
-    const moment = await reads.moment(spec, target.scan.asOf);
+    const spec = prepareScan(request.spec);
+    const moment = await reads.moment(spec, request.asOf);
     const table = reads.table(tableName, spec);
     const hold = reads.hold(moment);
     let rowsLeft = spec.limit;

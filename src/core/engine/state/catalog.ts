@@ -88,7 +88,7 @@ export class Catalog {
   writable(name: string): TableState {
     const table = this.enabled(name);
     if (table.settings.readOnly) {
-      throw new DoNotRetryIOException(`Table ${table.name} is read only`);
+      throw new DoNotRetryIOException(`Table ${table.name} is read only`, { table: table.name });
     }
     return table;
   }

@@ -1,5 +1,5 @@
 /** Gives a transaction's work its `tx`, in the holder of a store and on a secondary alike. */
-import { transactionTable } from '../../../base/calls/index.ts';
+import { TransactionTable } from '../../../base/calls/index.ts';
 import type { OperationList, PrefixScope } from '../../../base/calls/index.ts';
 import type { TransactRequest, TransactionBackend } from '../../../base/calls/index.ts';
 import { tenantLengthOf } from '../../../base/model/descriptors/split_policy.ts';
@@ -29,7 +29,7 @@ export function callWork<T>(
       const state = catalog.writable(name);
       const index = opened.indexOf(state);
       if (index >= 0) return handles[index]!;
-      handles.push(transactionTable(host.operations, host.open(state, null), null, mistakes));
+      handles.push(new TransactionTable(host.operations, host.open(state, null), null, mistakes));
       return handles[opened.push(state) - 1]!;
     };
     return work({ table } as never, null);
@@ -49,6 +49,6 @@ export function callWork<T>(
     testPolicy: (test) => test(table.current.splitGroups),
     tenantLength: () => tenantLengthOf(table.current.splitGroups, target as Uint8Array),
   };
-  const tx = transactionTable(host.operations, host.open(table, bounds), prefix, mistakes);
+  const tx = new TransactionTable(host.operations, host.open(table, bounds), prefix, mistakes);
   return work(tx as never, bounds);
 }

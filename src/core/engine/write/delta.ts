@@ -186,6 +186,7 @@ function checkCounter(length: number): void {
 const overflow = (table: TableState, row: Uint8Array, { qualifier }: ResolvedColumn): Error =>
   new DoNotRetryIOException(
     `Cannot increment ${toStringBinary(qualifier)} of record ${shownRecord(table, row)}: the sum does not fit a signed 64-bit number. Count in a larger unit`,
+    { table: table.name },
   );
 
 /**

@@ -57,6 +57,7 @@ export function* eraseOverwritten(
       const name = columnName(table.families[column.familyIndex]!.settings.name, column.qualifier);
       throw new DoNotRetryIOException(
         `Cannot write ${name} of record ${shownRecord(table, row)}. ${fault.way} would uncover that value when it expires. ${fault.remedy}`,
+        { table: table.name },
       );
     }
     for (const { ts } of outlasting.filter((one) => one.ts < put.ts)) {

@@ -3,7 +3,7 @@
  * goes on while the store closes, because a close waits for backups and takes the last one.
  */
 import {
-  EmbeddedTable,
+  ownTableOf,
   asAutomatic,
   captureTables,
   hiddenName,
@@ -76,7 +76,7 @@ export function sourceOf(
     syncCommits: () => engine.syncCommits(),
     preparedAsOf(tso) {
       const name = hiddenName(LEDGER_TABLE);
-      const ledger = new Ledger(engine, new EmbeddedTable(engine, name));
+      const ledger = new Ledger(engine, ownTableOf(engine, name));
       return ledger.preparedAsOf(tso, (options) => scanWhileClosing(engine, name, options));
     },
   };

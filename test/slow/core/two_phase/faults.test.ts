@@ -6,7 +6,7 @@
 import { describe, expect, test } from 'vitest';
 import { restoreBackup } from '../../../../src/tools/backup/index.ts';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
-import { EmbeddedTable, hiddenName } from '../../../../src/core/engine/index.ts';
+import { ownTableOf, hiddenName } from '../../../../src/core/engine/index.ts';
 import type { StoreConnection, StoreOptions } from '../../../../src/embedded/index.ts';
 import { DiskFullException, StoreException, simEnv } from '../../../../src/io/index.ts';
 import type { FsOp, SimEnv } from '../../../../src/io/index.ts';
@@ -130,7 +130,7 @@ describe('cells that do not have their digest', () => {
     await env.drive(
       (async (): Promise<void> => {
         await prepared(connection);
-        const ledger = new EmbeddedTable(connection.engine, hiddenName(LEDGER_TABLE));
+        const ledger = ownTableOf(connection.engine, hiddenName(LEDGER_TABLE));
         const piece = ['p', Buffer.alloc(4)] as const;
         const value = (await ledger.get(slotRow(0)))!.value(piece)!;
         value[value.length - 1]! ^= 1;

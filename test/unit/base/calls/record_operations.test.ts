@@ -50,7 +50,7 @@ test('a put that the table cannot take throws at its call', async () => {
   expect((await users.scan().toArray()).map(({ row }) => row)).toEqual(['b']);
 });
 
-test("a spy on the transaction's table sees the typed calls", async () => {
+test("a spy on the transaction's table sees the program's own calls, and no typed ones", async () => {
   const db = await reach('open');
   const users = await declare(db);
   await db.transact(async (tx) => {
@@ -59,7 +59,8 @@ test("a spy on the transaction's table sees the typed calls", async () => {
     const own = { ...users.within(raw) };
     own.put('ada', { name: 'Ada' });
     expect(await own.get('ada')).toEqual({ name: 'Ada' });
-    expect(spies.map(({ mock }) => mock.calls.length)).toEqual([1, 1]);
+    await own.raw.get('ada');
+    expect(spies.map(({ mock }) => mock.calls.length)).toEqual([0, 1]);
   });
 });
 

@@ -2,6 +2,7 @@
  * The data model's cases with the outcomes that Apache HBase 2.6.3 gave (testdata/semantics_cases.txt, one a line, numbered from
  * 1). Each test runs some lines that belong together and must give their outcomes, in order. Of refusals the class is compared.
  */
+import { BackendTable } from '../../../../src/base/calls/index.ts';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -21,7 +22,7 @@ import type {
   Table,
   Value,
 } from '../../../../src/base/model/index.ts';
-import { Mistakes, reportingTo } from '../../../../src/base/model/index.ts';
+import { Mistakes } from '../../../../src/base/model/index.ts';
 
 const NOW = 1_700_000_000_000;
 const LINES: readonly string[] = readFileSync(
@@ -297,7 +298,7 @@ describe('increments, appends and conditions', () => {
   cases(130, 133, 'marker and put of one mutation; conditions by filter', async () => {
     await make();
     // Only a client's call may hide its own put.
-    reportingTo(Mistakes.IGNORED, table);
+    table = BackendTable.own(table, Mistakes.IGNORED);
     await run(
       table.mutateRow('r', [
         { put: 'r', values: { 'f:q': 'v' }, options: { ts: 5 } },

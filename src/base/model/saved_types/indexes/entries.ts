@@ -233,6 +233,7 @@ export class IndexEntries {
   refusal(key: Uint8Array, reason: string): IllegalArgumentException {
     return new IllegalArgumentException(
       `Cannot put record ${shownKey(this.#table, key)} into index ${this.index.name}: ${reason} (table ${this.#table.name})`,
+      { table: this.#table.name },
     );
   }
 

@@ -1,4 +1,5 @@
 /** The embedded API end to end, on a folder, in memory, and over a reopening. */
+import { BackendTable } from '../../../../../src/base/calls/index.ts';
 import { mkdtemp } from 'node:fs/promises';
 import os from 'node:os';
 import path from 'node:path';
@@ -6,7 +7,7 @@ import fsExtra from 'fs-extra';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { openEngine } from '../../../../../src/core/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../../src/core/engine/index.ts';
-import { Mistakes, reportingTo } from '../../../../../src/base/model/index.ts';
+import { Mistakes } from '../../../../../src/base/model/index.ts';
 
 let folder: string;
 let connection: EmbeddedConnection;
@@ -134,7 +135,7 @@ describe.each([{ where: 'in memory' }, { where: 'on a folder' }])('$where', ({ w
 
   test('a row mutation answers its increments and appends in their order, replaced cells too', async () => {
     // Only a client's call may put a column that it appends to.
-    const table = reportingTo(Mistakes.IGNORED, connection.table('t'));
+    const table = BackendTable.own(connection.table('t'), Mistakes.IGNORED);
     const { result } = await table.mutateRow('m', [
       { append: 'm', values: { 'f:b': '2', 'f:a': '1' } },
       { append: 'm', values: { 'f:ab': '3' } },

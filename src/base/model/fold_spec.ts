@@ -1,9 +1,9 @@
 /** The request of a fold, which is plain data. */
 import { isBytes } from '../../io/index.ts';
-import { partFormOf, type KeyPart } from '../../base/model/saved_types/key_parts.ts';
-import { IllegalArgumentException } from '../../base/model/errors.ts';
-import { INDEXED_TYPES, type IndexPart } from '../../base/model/saved_types/indexes/definition.ts';
-import { requireArray, requireObject, shown } from '../../base/model/values.ts';
+import { partFormOf, type KeyPart } from './saved_types/key_parts.ts';
+import { IllegalArgumentException } from './errors.ts';
+import { INDEXED_TYPES, type IndexPart } from './saved_types/indexes/definition.ts';
+import { requireArray, requireObject, shown } from './values.ts';
 
 export type FoldType = IndexPart['type'];
 export type FoldList = 'groupBy' | 'sum' | 'min' | 'max';
@@ -47,6 +47,14 @@ export interface FoldedRange {
   readonly to: Uint8Array;
   /** As in `IndexRange`. */
   readonly bounded: number;
+}
+
+/** The groups of some rows. */
+export interface GroupLists {
+  readonly names: string[];
+  readonly numbers: number[];
+  /** For each group, its least values and then its greatest. */
+  readonly extremes: (string | null)[];
 }
 
 /** Returns the spec that only counts. */
