@@ -4,8 +4,9 @@ import type {
   CheckAndMutateResult,
   GroupTransaction,
   OperationOutcome,
-} from '../base/model/api.ts';
-import type { PortableConnection, Table, TransactTarget } from '../base/model/api.ts';
+} from '../base/model/table_api.ts';
+import type { PortableConnection } from '../base/model/connection_api.ts';
+import type { Table, TransactTarget } from '../base/model/table_api.ts';
 import { saveColumnTypes } from '../base/model/saved_types/save.ts';
 import { ALL_OUTCOMES, batchWith } from '../base/model/conveniences.ts';
 import { IllegalArgumentException } from '../base/model/errors.ts';

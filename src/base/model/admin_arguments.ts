@@ -1,5 +1,5 @@
 /** Arguments of `Admin`, checked. Everything throws IllegalArgumentException. */
-import type { RegionSwitch } from './api.ts';
+import type { RegionSwitch } from './admin_api.ts';
 import { IllegalArgumentException } from './errors.ts';
 import { checkOptionNames, requireObject, shown } from './values.ts';
 

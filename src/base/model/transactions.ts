@@ -2,9 +2,9 @@
  * The public types of two-phase, interactive and XA transactions. Ids and TSOs are `bigint`, and
  * times are Unix milliseconds.
  */
-import type { GroupTransaction } from './api.ts';
+import type { GroupTransaction } from './table_api.ts';
 import { StoreException } from '../../io/index.ts';
-import type { Table, TransactResult } from './api.ts';
+import type { Table, TransactResult } from './table_api.ts';
 import type {
   Bytes,
   DeleteSpec,

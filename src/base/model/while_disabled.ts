@@ -1,5 +1,5 @@
 /** Changes that need a disabled table, for commands that disable it themselves. */
-import type { Admin } from './api.ts';
+import type { Admin } from './admin_api.ts';
 
 /**
  * Disables the table if it is enabled, then runs `change`. If that fails, the table is enabled

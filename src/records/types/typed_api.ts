@@ -12,7 +12,7 @@ import type {
   Table,
   TransactOptions,
   TransactResult,
-} from '../../base/model/api.ts';
+} from '../../base/model/table_api.ts';
 import type { TypesAdmin } from '../../base/model/saved_types/save.ts';
 import type { Bytes, DeleteRangeOptions, PutOptions } from '../../base/model/requests.ts';
 import type { IndexKey, IndexReadOptions, IndexScanOptions } from './index_types.ts';

@@ -1,5 +1,5 @@
 /** The type of a typed table's reads. `typed_api.ts` explains the type parameters. */
-import type { SnapshotTable } from '../../base/model/api.ts';
+import type { SnapshotTable } from '../../base/model/connection_api.ts';
 import type { Bytes, ReadOptions } from '../../base/model/requests.ts';
 import type {
   FieldVersion,

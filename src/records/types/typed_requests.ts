@@ -1,5 +1,5 @@
 /** The arguments and results of typed tables. `typed_api.ts` explains `C`, `K` and `R`. */
-import type { FailedOperation } from '../../base/model/api.ts';
+import type { FailedOperation } from '../../base/model/table_api.ts';
 import type {
   Bytes,
   Column,

@@ -2,7 +2,7 @@
  * The type of a typed table within a transaction. It repeats the reads of `TypedReader`, so that
  * editors show a docstring and an example that use `tx`. `typed_api.ts` explains the type parameters.
  */
-import type { GroupTransaction } from '../../base/model/api.ts';
+import type { GroupTransaction } from '../../base/model/table_api.ts';
 import type { Bytes, PutOptions, ReadOptions } from '../../base/model/requests.ts';
 import type { FieldVersion, HistoryOptions, NamedValue } from './query_types.ts';
 import type { Selection, ValueName, WhereOption } from './query_types.ts';

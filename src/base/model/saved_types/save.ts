@@ -1,6 +1,6 @@
 /** Reads and changes the column types that a table records, on any kind of connection. */
 import { Mutex, StoreException } from '../../../io/index.ts';
-import type { Admin } from '../api.ts';
+import type { Admin } from '../admin_api.ts';
 import type { FamilySpec, TableDescription } from '../descriptors/schema.ts';
 import { IllegalArgumentException, NoSuchColumnFamilyException } from '../errors.ts';
 import { listFamilies } from './indexes/definition.ts';
