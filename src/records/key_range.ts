@@ -131,10 +131,10 @@ function partsOf(range: GivenRange, name: keyof GivenRange, { isPlain }: KeyOrde
 /** Returns whether the parts after the `fixed` first ones descend. Throws if only some do. */
 function directionOf(parts: Parts, fixed: number, { descends }: KeyOrder): boolean {
   const compared = descends.slice(fixed, parts.length);
-  const turn = compared.lastIndexOf(compared.at(-1) !== true);
-  if (turn < 0) return compared[0] === true;
+  const flipAt = compared.lastIndexOf(compared.at(-1) !== true);
+  if (flipAt < 0) return compared[0] === true;
   throw new IllegalArgumentException(
-    `Parts ${fixed + turn + 1} and ${fixed + turn + 2} of this bound sort in opposite directions, so its records are not adjacent. Fix the first ${fixed + turn + 1} part(s) with a prefix, or give both bounds the same ones`,
+    `Parts ${fixed + flipAt + 1} and ${fixed + flipAt + 2} of this bound sort in opposite directions, so its records are not adjacent. Fix the first ${fixed + flipAt + 1} part(s) with a prefix, or give both bounds the same ones`,
   );
 }
 

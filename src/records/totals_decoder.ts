@@ -8,7 +8,7 @@ import type { GroupLists } from '../base/model/fold_spec.ts';
 import { setEntry } from './record_reads.ts';
 
 /** Decoding so many takes about 5 ms, as does a pass of the sort over four times as many. */
-const GROUPS_PER_TURN = 8192;
+const GROUPS_PER_ITERATION = 8192;
 /** More groups than `Groups` can hold. */
 const INDEXES = 2 ** 20;
 const LIMB = 2 ** 16;
@@ -51,7 +51,7 @@ export class TotalsDecoder {
     );
     const all: object[] = [];
     for (const at of await sortedIndexes(groups.names)) {
-      if (all.length % GROUPS_PER_TURN === GROUPS_PER_TURN - 1) await pause();
+      if (all.length % GROUPS_PER_ITERATION === GROUPS_PER_ITERATION - 1) await pause();
       const name = groups.names[at]!;
       this.#at = 0;
       all.push({
@@ -132,14 +132,14 @@ export class TotalsDecoder {
 
 /**
  * Returns the indexes of names in their order. No name begins with another. It sorts numbers that have
- * four characters and an index, and then each run of equal characters by the next four.
+ * four characters and an index, and then each range of equal characters by the next four.
  */
 async function sortedIndexes(names: readonly string[]): Promise<number[]> {
   const keys = Float64Array.from(names.keys());
-  const runs = names.length < 2 ? [] : [{ from: 0, to: names.length, depth: 0 }];
+  const ranges = names.length < 2 ? [] : [{ from: 0, to: names.length, depth: 0 }];
   let work = 0;
-  for (let run; (run = runs.pop()) !== undefined;) {
-    const { from, to, depth } = run;
+  for (let range; (range = ranges.pop()) !== undefined;) {
+    const { from, to, depth } = range;
     for (let i = from; i < to; i++) {
       const index = keys[i]! % INDEXES;
       keys[i] = (wordAt(names[index]!, depth) >>> 0) * INDEXES + index;
@@ -148,9 +148,9 @@ async function sortedIndexes(names: readonly string[]): Promise<number[]> {
     for (let first = from, next = from; first < to; first = next) {
       const end = (Math.floor(keys[first]! / INDEXES) + 1) * INDEXES;
       while (next < to && keys[next]! < end) next++;
-      if (next - first > 1) runs.push({ from: first, to: next, depth: depth + 4 });
+      if (next - first > 1) ranges.push({ from: first, to: next, depth: depth + 4 });
     }
-    if ((work += to - from) < 4 * GROUPS_PER_TURN) continue;
+    if ((work += to - from) < 4 * GROUPS_PER_ITERATION) continue;
     work = 0;
     await pause();
   }

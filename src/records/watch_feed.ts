@@ -20,8 +20,8 @@ const BEHIND_BYTES_MAX = 128 * 1024 * 1024;
 const MEMORY_SHARE = 1 / 8;
 const ROW_BYTES = 500;
 const CHECK_BYTES = 64 * 1024;
-/** The work of one turn of the event loop, in tests of a row. A wake-up leads to a read. */
-const TURN_TESTS = 6000;
+/** The work of one iteration of the event loop, in tests of a row. A wake-up leads to a read. */
+const TESTS_PER_ITERATION = 6000;
 const WAKE_TESTS = 200;
 
 /** The rows of a table from `start` up to `stop`, which is exclusive. Empty bytes are no bound. */
@@ -189,7 +189,7 @@ class SharedFeed {
         wake(member);
         tests += WAKE_TESTS;
       }
-      if ((tests += rows.length) < TURN_TESTS) continue;
+      if ((tests += rows.length) < TESTS_PER_ITERATION) continue;
       tests = 0;
       await yieldToLoop(this.#env.timers);
     }

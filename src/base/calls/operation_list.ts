@@ -21,7 +21,7 @@ interface Rejection {
   readonly isLate: boolean;
 }
 
-/** An operation that waits for its turn. */
+/** An operation that waits for earlier ones. */
 interface Queued {
   readonly isWrite: boolean;
   /** Must not throw. */
@@ -104,7 +104,7 @@ export class OperationList {
 
   /**
    * Adds an operation and returns its promise. `prepare` is called at once, to check the arguments.
-   * The function that it returns is called when the operation's turn has come.
+   * The function that it returns is called when the operation may start.
    */
   add<T>(isWrite: boolean, prepare: () => () => T | Promise<T>): Promise<T> {
     this.#hasPromised = true;
@@ -215,7 +215,7 @@ export class OperationList {
     if (isWrite) this.#writes++;
   }
 
-  /** Ends a running operation, and starts those whose turn has come. */
+  /** Ends a running operation, and starts those that need wait no longer. */
   #end(isWrite: boolean): void {
     this.#running--;
     this.#isWriting = false;

@@ -38,19 +38,19 @@ export class CallQueue {
   }
 
   /**
-   * Calls `send` in the call's turn, with the number of the unanswered call before it or 0, and
-   * settles as that does. `bound` limits the wait for the turn.
+   * Calls `send` once no earlier call waits, with the number of the unanswered call before it or 0,
+   * and settles as that does. `bound` limits the wait in the queue.
    */
   send<T>(
     place: CallPlace,
     send: (follows: number) => Promise<T>,
-    bound: (turn: Promise<void>) => Promise<void>,
+    bound: (ready: Promise<void>) => Promise<void>,
   ): Promise<T> {
     if (this.#waiting.size === 0 && this.#maySend()) return send(this.#markSent(place));
     this.#waiting.add(place);
     this.#advanceSoon();
     return new Promise((resolve, reject) => {
-      const turn = new Promise<void>((begin) => {
+      const ready = new Promise<void>((begin) => {
         place.send = shortLived(() => {
           begin();
           try {
@@ -60,7 +60,7 @@ export class CallQueue {
           }
         });
       });
-      bound(turn).catch((error: Error) => {
+      bound(ready).catch((error: Error) => {
         // Once it is sent, only the response can say what became of it.
         if (place.send !== null) reject(error);
         place.send = null;

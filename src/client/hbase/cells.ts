@@ -79,18 +79,21 @@ export function mutationOfCells(cells: readonly RawCell[], durability: number = 
   return mutationOfBlock(Buffer.from(cells[0]!.row), encodeCellBlock(cells), durability);
 }
 
-/** Returns a mutation for each run of one row's puts or markers. Throws IllegalArgumentException. */
+/**
+ * Returns a mutation for each group of consecutive puts, or markers, of one row. Throws
+ * IllegalArgumentException.
+ */
 export function groupCells(cells: Iterable<RawCell>): ByteMutation[] {
-  const runs: RawCell[][] = [];
+  const groups: RawCell[][] = [];
   for (const cell of cells) {
     if (cell.ts === LATEST)
       throw new IllegalArgumentException('a copied cell needs its own timestamp');
-    const first = runs.at(-1)?.[0];
+    const first = groups.at(-1)?.[0];
     const isAlike = first !== undefined && (first.type === 'Put') === (cell.type === 'Put');
-    if (isAlike && equalBytes(first.row, cell.row)) runs.at(-1)!.push(cell);
-    else runs.push([cell]);
+    if (isAlike && equalBytes(first.row, cell.row)) groups.at(-1)!.push(cell);
+    else groups.push([cell]);
   }
-  return runs.map((run) => mutationOfCells(run));
+  return groups.map((group) => mutationOfCells(group));
 }
 
 /** Returns the cells of a mutation. */

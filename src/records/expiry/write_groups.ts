@@ -78,10 +78,10 @@ function queueGroup(known: KnownIndexes, writes: RecordWrite[], after?: Promise<
     rows.set(key, [...(rows.get(key) ?? []), write]);
     open.delete(key);
   }
-  const turns = [...rows.keys()].map(
+  const rowsFree = [...rows.keys()].map(
     (key) => new Promise<void>((begin) => void queue.run(key, () => (begin(), outcomes))),
   );
-  const outcomes: Group['outcomes'] = Promise.all([after, ...turns]).then(async () => {
+  const outcomes: Group['outcomes'] = Promise.all([after, ...rowsFree]).then(async () => {
     for (const key of rows.keys()) if (open.get(key)?.writes === writes) open.delete(key);
     if (rows.size === 1 || (await mayHaveUnique(known))) return runInOrder(known, writes);
     const all = (await Promise.all([...rows.values()].map((own) => runInOrder(known, own)))).flat();

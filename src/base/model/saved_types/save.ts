@@ -24,8 +24,8 @@ export type TypesAdmin = Pick<Admin, 'describeTable' | 'alterTable'>;
 /** Each retry means that another connection's change has succeeded. */
 const ATTEMPTS_MAX = 100;
 
-/** A change reads the attribute and writes all of it, so those of one connection take turns. */
-const TURNS = new WeakMap<TypesAdmin, Mutex>();
+/** A change reads the attribute and writes all of it, so a connection makes one at a time. */
+const MUTEXES = new WeakMap<TypesAdmin, Mutex>();
 
 /** Returns the type of this name. Throws IllegalArgumentException. */
 export function toValueType(name: unknown): ValueType {
@@ -86,9 +86,9 @@ export function alterTypes(
   name: string,
   plan: (table: TableDescription) => Promise<TypesChange>,
 ): Promise<boolean> {
-  const turns = TURNS.get(admin) ?? new Mutex();
-  TURNS.set(admin, turns);
-  return turns.run(async () => {
+  const mutex = MUTEXES.get(admin) ?? new Mutex();
+  MUTEXES.set(admin, mutex);
+  return mutex.run(async () => {
     for (let attempt = 1; ; attempt++) {
       const table = await admin.describeTable(name);
       if (hasLaterTypes(table)) {

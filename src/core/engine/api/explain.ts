@@ -85,8 +85,10 @@ export async function explainRead(
   tableName: string,
   request: ExplainRequest,
 ): Promise<ReadExplanation> {
-  const run = new Explainer(engine);
-  return 'row' in request ? run.get(tableName, request.row, request) : run.scan(tableName, request);
+  const explainer = new Explainer(engine);
+  return 'row' in request
+    ? explainer.get(tableName, request.row, request)
+    : explainer.scan(tableName, request);
 }
 
 class Explainer {

@@ -34,13 +34,13 @@ export class MeteredGets {
     const { reads } = this.#engine;
     const { row, spec } = request;
     if (spec.readUncommitted) return this.count(reads.get(name, row, request));
-    if (spec.asOf !== null || !this.#mayBegin()) return this.#getInTurn(name, request);
+    if (spec.asOf !== null || !this.#mayBegin()) return this.#getQueued(name, request);
     try {
       const table = reads.table(name, spec);
       const found = reads.getIn(table, table.regionOf(row), row, spec);
       if (!(found instanceof Promise)) return Promise.resolve(this.#note(found));
       this.#runningCount++;
-      return this.count(found).finally(this.#endTurn);
+      return this.count(found).finally(this.#endGet);
     } catch (error) {
       return Promise.reject(toError(error));
     }
@@ -51,7 +51,7 @@ export class MeteredGets {
     return found.then(this.#note);
   }
 
-  async #getInTurn(name: string, request: GetRequest): Promise<Result | null> {
+  async #getQueued(name: string, request: GetRequest): Promise<Result | null> {
     const pinned = await pinGets(this.#engine, name, request);
     await new Promise<void>((begin) => {
       this.#waiting.push(begin);
@@ -61,7 +61,7 @@ export class MeteredGets {
       return this.#note(await pinned.get(request.row));
     } finally {
       pinned.release();
-      this.#endTurn();
+      this.#endGet();
     }
   }
 
@@ -73,7 +73,7 @@ export class MeteredGets {
     return result;
   };
 
-  readonly #endTurn = (): void => {
+  readonly #endGet = (): void => {
     this.#runningCount--;
     this.#advance();
   };

@@ -1,8 +1,8 @@
-/** Wakes the readers of watches, a few in each turn of the event loop. */
+/** Wakes the readers of watches, a few in each iteration of the event loop. */
 import type { Timer, Timers } from '../../../io/index.ts';
 
-/** The work of one turn, in reads of a row. A reader's wake-up costs about as much as 30. */
-const TURN_ROWS = 1000;
+/** The work of one iteration, in reads of a row. A reader's wake-up costs about as much as 30. */
+const ROWS_PER_ITERATION = 1000;
 const WAKE_ROWS = 30;
 const KEEP_ALIVE_MS = 60_000;
 
@@ -47,7 +47,7 @@ export class WakeQueue {
   readonly #wakeSome = (): void => {
     let rows = 0;
     for (const sleeper of this.#due) {
-      if (rows >= TURN_ROWS) return this.#timers.soon(this.#wakeSome);
+      if (rows >= ROWS_PER_ITERATION) return this.#timers.soon(this.#wakeSome);
       this.#due.delete(sleeper);
       rows += WAKE_ROWS + sleeper.wake();
     }

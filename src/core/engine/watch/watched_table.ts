@@ -12,7 +12,7 @@ import type { Rewrite } from './rewrite_checks.ts';
 import type { Watch } from './watch.ts';
 import type { WatchMemory } from './watch_memory.ts';
 
-/** The cells of a file that are read in one turn of the event loop. */
+/** The cells of a file that are read in one iteration of the event loop. */
 const STEP_CELLS = 2048;
 /** A step waits this long for readers to free memory, and less if later commits pile up. */
 const STEP_WAIT_MS = 10_000;

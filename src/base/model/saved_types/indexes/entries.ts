@@ -26,7 +26,7 @@ import { sizeOfType } from '../values.ts';
 import { DuplicateValueException, IllegalArgumentException } from '../../errors.ts';
 import { prepareColumns } from '../../read_spec.ts';
 import type { Result } from '../../result.ts';
-import { endOfAbsent, mayHaveRun, withRuns } from './absent_values.ts';
+import { endOfAbsent, mayHaveSentinel, withSentinels } from './absent_values.ts';
 import { entryFamilyOf, type IndexPart, type SavedIndex } from './definition.ts';
 import { shownKey, type KeyedTable } from '../../shown_keys.ts';
 
@@ -120,12 +120,12 @@ export class IndexEntries {
 
   /** Returns whether an index that is incomplete may lack the entry in this row. */
   mayLack(row: Uint8Array): boolean {
-    return this.columns.length > 1 && mayHaveRun(row);
+    return this.columns.length > 1 && mayHaveSentinel(row);
   }
 
   /**
    * Returns an entry's row up to its first absent value, if that is among the first `bounded`.
-   * Returns null otherwise, and if an earlier value may have begun a run.
+   * Returns null otherwise, and if an earlier value may have begun a sentinel.
    */
   lackingPrefixOf(row: Uint8Array, bounded: number): Uint8Array | null {
     let at = ENTRY_PREFIX_LENGTH + 1;
@@ -268,11 +268,11 @@ export class IndexEntries {
       if (value !== null) at = writeValue(row, at, this.columns[i]!, value, 0, value.length);
     }
     for (let i = 0; at < length; i++) row[at++] = key[i]!;
-    if (values.length < 2 || !(values.includes(null) || mayHaveRun(row))) return row;
-    return withRuns(row, this.#endsOf(values));
+    if (values.length < 2 || !(values.includes(null) || mayHaveSentinel(row))) return row;
+    return withSentinels(row, this.#endsOf(values));
   }
 
-  /** Returns the offset after each value in a row without runs. */
+  /** Returns the offset after each value in a row without sentinels. */
   #endsOf(values: IndexValueList): number[] {
     let at = ENTRY_PREFIX_LENGTH + 1;
     return values.map((value, i) => (at += value === null ? 0 : lengthOf(this.columns[i]!, value)));

@@ -1,6 +1,6 @@
 /** Decides by a record's values whether its entry lies in a range, without a read of that entry. */
 import { ROW_LENGTH_MAX, compareBytes, wordsOf } from '../../../cell/index.ts';
-import { mayHaveRun } from './absent_values.ts';
+import { mayHaveSentinel } from './absent_values.ts';
 import {
   ENTRY_PREFIX_LENGTH,
   writeValue,
@@ -83,7 +83,7 @@ export class EntryTest {
     // The key decides only against a bound that reaches into it.
     if ((end < this.#fromLength || end < this.#toLength) && !this.#entries.index.isUnique)
       for (let i = 0; i < keyLength; i++) row[end++] = bytes[keyAt + i]!;
-    if (mayHaveRun(row, end)) return this.#passesUnusual(bytes, places, keyAt, keyLength);
+    if (mayHaveSentinel(row, end)) return this.#passesUnusual(bytes, places, keyAt, keyLength);
     words.setInt32(end, 0);
     return (
       !isBefore(words, end, this.#from, this.#fromLength) &&
