@@ -33,7 +33,7 @@ interface Group {
   readonly isAtomic: boolean;
 }
 
-export class MultiRun {
+export class MultiSender {
   readonly #op: Operation;
   readonly #locator: Locator;
   readonly #table: string;
@@ -294,3 +294,5 @@ function planWaves(actions: readonly Action[]): number[][] {
     [GET, BLIND_WRITE, OTHER].map((kind) => wave.filter((index) => kinds[index] === kind));
   return waves.flatMap(ofOneKind);
 }
+
+export { MultiSender as MultiRun };
