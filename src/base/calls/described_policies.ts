@@ -1,7 +1,8 @@
 /**
- * The split policies of a connection's tables, for the calls that do not get them from the store:
- * transactions on Apache HBase, and a remote declared table's `mutateRows`.
- * They serve to find probable mistakes, and the tenant of a transaction's bare target.
+ * Caches the split policies of a connection's tables, read from their descriptors. Transactions on
+ * Apache HBase and a remote declared table's `mutateRows` need it, because the store does not give
+ * them the policy. They use it to find probable mistakes, and to find which rows
+ * `table.transact(row, …)` may touch (prefix_guard.ts).
  */
 import { splitGroupsOf, tenantLengthOf } from '../model/descriptors/split_policy.ts';
 import type { SplitGroups } from '../model/descriptors/split_policy.ts';

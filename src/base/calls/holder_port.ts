@@ -1,4 +1,8 @@
-/** What the transactions that run on a secondary need from their connection to the holder. */
+/**
+ * A process that shares a folder can run a transaction on its *secondary*, an in-memory replica of
+ * the store. This is its interface to the *holder*, the process that has the folder's lock and
+ * commits the transaction.
+ */
 import type { ReadSpec, ScanSpec } from '../model/index.ts';
 import type { CallerMutation } from '../mutation/index.ts';
 

@@ -1,8 +1,8 @@
 /**
- * The part of the API that every kind of connection shares. It checks a call's arguments
- * synchronously, and copies them into a request that shares no memory with them. It also holds the
- * buffer of a scanner and the operations of an interactive transaction, so that these behave alike
- * everywhere.
+ * The part of the API that every kind of connection shares. The public `Table` (table.ts) checks a
+ * call's arguments synchronously, and copies them into a request that shares no memory with them.
+ * It passes that to the connection's `TableBackend`. The buffer of a scanner and the operations of
+ * an interactive transaction are here too, so that they behave alike everywhere.
  */
 export * from './batch.ts';
 export * from './call_checks.ts';

@@ -1,7 +1,8 @@
 /**
- * Holds `table.transact` to its target, on the caller's side. With `{ prefix }`, every other row and
- * bound is refused. A bare target also reaches its tenant, for which it needs the split policy. A
- * transaction that stays on the target's own row never asks for that.
+ * Keeps `table.transact` within its target, on the caller's side. With the target `{ prefix }`,
+ * every other row and bound is refused. A *bare* target, such as `'alice/cash'`, also reaches its
+ * *tenant*: the rows that the table's split policy keeps together with it, such as `alice/savings`.
+ * The guard fetches that policy only if the transaction leaves the target's own row.
  */
 import { afterPrefix, compareBytes, compareRanges } from '../cell/index.ts';
 import { andThen } from '../../io/index.ts';

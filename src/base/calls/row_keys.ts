@@ -1,4 +1,7 @@
-/** A set of rows. Most transactions have few, and comparing those is cheaper than naming each. */
+/**
+ * A set of row keys. Most transactions have few, and comparing their bytes is cheaper than making a
+ * string of each for a `Map`.
+ */
 import { mapKeyOf } from '../cell/index.ts';
 
 const COMPARED_ROWS_MAX = 32;

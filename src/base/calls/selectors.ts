@@ -1,7 +1,8 @@
 /**
- * Refuses the selectors that are named but empty or unset, and so would widen a delete or a condition.
- * The arguments are the caller's and still unchecked: whatever is malformed fails later. Functions
- * throw IllegalArgumentException.
+ * Refuses an option that selects cells but is empty or undefined, as in a delete with
+ * `{ columns: [] }`. Ignoring it would widen the delete or the condition. The arguments are the
+ * caller's and still unchecked: malformed ones fail later. Functions throw
+ * IllegalArgumentException.
  */
 import { isDate } from '../../io/index.ts';
 import { IllegalArgumentException, refuseOptions } from '../model/index.ts';

@@ -1,3 +1,4 @@
+/** The public types of the change feed. */
 import type { Bytes } from './requests.ts';
 
 /** The type of a cell in the change feed: a put, or one of HBase's delete markers. */

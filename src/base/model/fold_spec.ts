@@ -1,4 +1,7 @@
-/** The request of a fold, which is plain data. */
+/**
+ * The request of a *fold*, which computes the counts, sums, minima and maxima of a typed table's
+ * `aggregate` (records/types/fold.ts). It is plain data.
+ */
 import { isBytes } from '../../io/index.ts';
 import { partFormOf, type KeyPart } from './saved_types/key_parts.ts';
 import { IllegalArgumentException } from './errors.ts';

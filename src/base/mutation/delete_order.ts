@@ -1,6 +1,7 @@
 /**
- * Deletes without a timestamp among the other writes of one transaction and row, for the engine and
- * for the client of Apache HBase. At the commit's one timestamp they would hide the later puts too.
+ * The writes of a transaction share the commit's timestamp. So a delete without a timestamp of its
+ * own would also hide the puts that follow it in the same row. This file finds the cells that such
+ * deletes cover, for the engine and for the client of Apache HBase.
  */
 import { LATEST, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY, TYPE_PUT } from '../cell/index.ts';
 import { READ_DEFAULT, normalizeRead } from '../model/index.ts';

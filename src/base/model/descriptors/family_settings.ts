@@ -1,4 +1,4 @@
-/** What the engine acts on: a descriptor's attributes as numbers and words, with HBase's defaults filled in. */
+/** Parses a descriptor's attributes into the engine's settings, with HBase's defaults filled in. */
 import { completenessOf, horizonOf, indexStateOf } from '../saved_types/indexes/definition.ts';
 import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES, findAttribute } from './attributes.ts';
 import { BLOCK_SIZE_MAX, PREFIX_LENGTH } from './sanity.ts';

@@ -1,6 +1,7 @@
 /**
- * A value can go without a write, as when it expires. Its record then needs the entry in which that
- * value is absent. So a write also adds such *spare* entries, which reads ignore until they fit.
+ * An indexed value can disappear without a write, as when its TTL ends. The record then needs the
+ * index entry in which that value is absent, and no writer is there to add it. So a write adds such
+ * *spare* entries in advance. Reads ignore an entry while it does not match its record.
  */
 
 /** Says when an indexed value expires. */
