@@ -1,8 +1,12 @@
 /**
- * Writes exactly once for programs that keep their own checkpoints. Between two checkpoints all
- * writes go into one transaction on one server; at the checkpoint it is prepared, and what names it, the committable, is kept
- * with the checkpoint; only then is it committed. After a crash the program opens a writer with what its last checkpoint
- * holds: that is committed, everything later is rolled back, and the program reads its source again from there.
+ * Writes exactly once for programs that keep their own checkpoints. Between two checkpoints, all
+ * writes go into one two-phase transaction on one server. At a checkpoint the writer prepares it
+ * and returns a *committable*, which identifies it. The program saves that with its checkpoint, and
+ * only then commits.
+ *
+ * After a crash, the program opens a writer with the committables of its last checkpoint. The
+ * writer commits them and rolls back all later transactions. The program then reads its source
+ * again from that checkpoint.
  *
  *     const writer = await ExactlyOnceWriter.open({ servers, connect, prefix: 'job7', restored });
  *     writer.write({ table: 't', put: 'r1', values: { 'd:n': '1' } });

@@ -2,16 +2,15 @@
  * The network client: `connect`, its connections and errors, and the buffered writer.
  *
  * `connect.ts` asks the registry for the server of `hbase:meta`. A Cellar server adds a field to
- * that response. The client then uses `cellar`, which sends each method call to `server/cellar`,
+ * that response. The client then uses `cellar/`, which sends each method call to `server/cellar`,
  * where the embedded API runs it; scanners, pins, feeds and interactive transactions end with the
- * socket. Any other server gets `cluster`, which speaks HBase's protocol: `locator.ts` caches
+ * socket. Any other server gets `hbase/`, which speaks HBase's protocol: `locator.ts` caches
  * regions, `multi.ts` groups actions by server and region, and `region_scan.ts` reopens lost
- * scanners.
+ * scanners. In both folders, `table.ts` is the `TableBackend` beneath the public `Table`.
  *
- * `cellar/arguments.ts` writes a checked request as plain arguments, which servers of all releases
- * read. `call_queue.ts` sends and repeats calls in their order, and `server/cellar/call_order.ts`
- * begins them in that order, also when one runs in parts. The first call on a new socket sends the
- * caller's durability.
+ * `cellar/arguments.ts` writes a checked read or condition as plain arguments. `call_queue.ts`
+ * sends and repeats calls in their order, and `server/cellar/call_order.ts` begins them in that
+ * order, also when one runs in parts. The first call on a new socket sends the caller's durability.
  *
  * `rpc/channel.ts` knows for each call whether it was sent. `Operation#judge` in `session.ts`
  * decides on retries by that. Data messages are written by hand; administrative ones go through

@@ -1,6 +1,6 @@
 /**
- * Writes checked reads and conditions as the arguments that a Cellar server's API takes. They are plain
- * values, which the server's own front checks again.
+ * Writes checked reads and conditions as the arguments that a Cellar server's API takes. They are
+ * plain values, which the server checks again.
  */
 import { joinHalves, u64 } from '../../base/cell/index.ts';
 import type { ReadRequest, ScanRequest, WriteRequest } from '../../base/calls/index.ts';

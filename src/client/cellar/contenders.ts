@@ -1,7 +1,9 @@
 /**
- * Bounds the transactions of a connection that may be waiting for a turn. Each has an unanswered
- * call, and a server that has 1,000 of those would not read the calls of the transaction whose turn
- * it is. Transactions that share a row get only half of the places, so a hot row delays no other.
+ * A transaction that has lost a conflict waits on the server for its *turn* at the contended row,
+ * and has an unanswered call meanwhile. A server stops reading a connection with 1,000 such calls,
+ * so the transaction whose turn it is could never finish. This file therefore limits how many
+ * transactions of a connection may wait. Those that share a row get only half of the places, so a
+ * hot row delays no other.
  */
 const CONTENDERS_MAX = 500;
 

@@ -1,12 +1,14 @@
 /**
- * Keeps a repeated write that reads its row from seeing a write that was called after it.
+ * After a lost socket, the client repeats its unanswered writes. If such a write reads its row, as
+ * a conditional one does, its repeat must not see a write that was called after it.
  *
- * A condition that did not hold leaves no nonce behind, so its repeat is checked again. But if a later
- * write of its row has been committed, the condition was checked before that. It is then repeated as
- * one that never holds, and its own nonce still reports a first run that has committed.
+ * A condition that did not hold leaves no nonce on the server, so its repeat is checked again. But
+ * if a later write of its row has been committed, the condition was checked before that. The write
+ * is then repeated with a condition that never holds. If its first attempt did commit, its nonce
+ * still reports that.
  *
- * Nor does a write leave a nonce if it was refused for what it read, such as an increment of text. A
- * later write may have removed the reason, so it is not repeated after one.
+ * Nor does a write leave a nonce if it was refused for what it read, such as an increment of text.
+ * A later write may have removed the reason, so it is not repeated after one.
  */
 import { mapKeyOf } from '../../base/cell/index.ts';
 import type { WriteRequest } from '../../base/calls/index.ts';

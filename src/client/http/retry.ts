@@ -1,4 +1,7 @@
-/** Repeats of a verb whose outcome is not known: backoff of 100 ms doubling to 10 s, with jitter. */
+/**
+ * Retries an operation after a retryable error, with a jittered backoff that doubles from 100 ms to
+ * 10 s.
+ */
 import type { Env } from '../../io/index.ts';
 import { StoreException } from '../../io/index.ts';
 
