@@ -1,6 +1,7 @@
 /**
- * The writes of a declaration that leaves out a field which every record needs. A row that it created
- * would be no record for the program, so each write needs an existing record.
+ * A declaration may leave out a field that every record of its table needs. A row created through
+ * it would lack that field, and so be no record. Its writes may therefore change existing records,
+ * but not create one.
  */
 import { NO_BYTES } from '../base/cell/index.ts';
 import { ifValid, overriding } from '../io/index.ts';

@@ -1,4 +1,7 @@
-/** Typed reads in the check of calls beside `tx`, for which only the records that a program gets count. */
+/**
+ * Reports typed reads to the check of calls beside `tx` (base/calls/work_uses.ts). Only the records
+ * that the program gets count as read, not all rows that were scanned.
+ */
 import type { RowListener, RowUses } from '../base/calls/index.ts';
 import type { ReadPlan } from './record_reads.ts';
 

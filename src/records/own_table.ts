@@ -1,4 +1,7 @@
-/** The tables through which typed tables make their calls. */
+/**
+ * Finds the `OwnTable` through which a typed table makes its calls. That is a second `Table` over
+ * the same backend, so a spy on the program's table does not see them.
+ */
 import { BackendTable, PinnedTable, usesBeside } from '../base/calls/index.ts';
 import type { OwnTable, UsesBeside } from '../base/calls/index.ts';
 

@@ -1,4 +1,7 @@
-/** The `ts` and the `ttl` of a typed write, which could each part a value from its record. */
+/**
+ * Checks the options `ts` and `ttl` of a typed write. A `ts` in the future would hide later writes
+ * of the record. A `ttl` on only some required fields would end the whole record.
+ */
 import { LATEST } from '../base/cell/index.ts';
 import { IllegalArgumentException, toTimestamp } from '../base/model/index.ts';
 import type { Timestamp } from '../base/model/index.ts';

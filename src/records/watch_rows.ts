@@ -3,8 +3,8 @@
  * were written (engine/watch) or have expired. Their records come from ordinary reads, so a watch
  * applies filters and delete markers as a scan does, and needs neither old rows nor a pin.
  *
- * The copy is complete because the feed opens before the first read, and a key arrives only once
- * its commit is visible. So every write is followed by a read of its row.
+ * A watch misses no write, because the feed of keys opens before the first read, and a key arrives
+ * only once its commit is visible. So every write is followed by a read of its row.
  */
 import { NO_BYTES, compareBytes } from '../base/cell/index.ts';
 import { StoreException, realEnv, untilAborted } from '../io/index.ts';

@@ -1,4 +1,7 @@
-/** The rule by which the values of a record get their deadline cell and their one TTL. */
+/**
+ * Prepares the cells of a record that expires as a whole: adds the cell that holds its deadline,
+ * and computes the one TTL that all its cells get.
+ */
 import { equalBytes, toBytes, toUtf8 } from '../../base/cell/index.ts';
 import { EXPIRY_QUALIFIER, IllegalArgumentException } from '../../base/model/index.ts';
 import { deadlineText, parseDeadline, toValueBytes } from '../../base/model/index.ts';

@@ -1,4 +1,7 @@
-/** Stands in for the entries of an index that is incomplete, by reading all records. */
+/**
+ * An incomplete index may lack the entries of records with absent values. A read that needs those
+ * scans all records instead, and computes the row that each one's entry would have.
+ */
 import { compareBytes } from '../../base/cell/index.ts';
 import { IllegalArgumentException } from '../../base/model/index.ts';
 import type { IndexEntries, Result, ScanOptions, SteadyReads } from '../../base/model/index.ts';

@@ -1,7 +1,8 @@
 /**
- * A cache of the groups that folds have met, which spares a row the string of its group's name and the
- * lookup in a `Map`. A slot belongs to one `Groups`, and has a group and its name padded with zeros. No
- * name of a fold begins with another, so the padding cannot make two equal.
+ * Caches the group of a fold by the bytes of the group's name (groups.ts). On a hit, a row needs
+ * neither a string of that name nor a lookup in a `Map`. A slot belongs to one `Groups`, and holds
+ * a group and its name, padded with zeros. No name of a fold begins with another, so the padding
+ * cannot make two equal.
  */
 const SLOT_BITS = 12;
 const NAME_WORDS_MAX = 10;
