@@ -215,7 +215,7 @@ export class OperationList {
     if (isWrite) this.#writes++;
   }
 
-  /** Ends a running operation, and starts those that need wait no longer. */
+  /** Ends a running operation, and starts those that it has held up. */
   #end(isWrite: boolean): void {
     this.#running--;
     this.#isWriting = false;
