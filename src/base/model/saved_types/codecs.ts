@@ -22,7 +22,11 @@ const view = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 function refuse(value: unknown, type: string): never {
-  const remedy = type === 'long' && typeof value === 'number' ? ': give a bigint, such as 5n' : '';
+  let remedy = '';
+  if (type === 'long' && typeof value === 'number') remedy = ': give a bigint, such as 5n';
+  if (type === 'int' && Number.isInteger(value)) {
+    remedy = `, whose range is ${-(2 ** 31)} to ${2 ** 31 - 1}: use the type long`;
+  }
   throw new IllegalArgumentException(`${shown(value)} is not of type ${type}${remedy}`);
 }
 

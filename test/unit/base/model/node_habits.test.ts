@@ -100,6 +100,18 @@ test("a typed table stores the forms of HBase's Bytes, and infers its rows", asy
   );
 });
 
+test('an integer that does not fit an int is refused with the range and the remedy', () => {
+  for (const value of [2147483648, -2147483649]) {
+    expect(() => codecs.int.encode(value)).toThrow(
+      `${value} is not of type int, whose range is -2147483648 to 2147483647: use the type long`,
+    );
+  }
+  for (const value of [2147483647, -2147483648]) {
+    expect(codecs.int.decode(codecs.int.encode(value))).toBe(value);
+  }
+  expect(() => codecs.int.encode(1.5)).toThrow(/is not of type int$/);
+});
+
 test.each<[ScanOptions, string]>([
   [{ start: 'b1', startInclusive: false }, 'b2 b3'],
   [{ start: 'a', stop: 'b3' }, 'b1 b2'],
