@@ -294,5 +294,3 @@ function planWaves(actions: readonly Action[]): number[][] {
     [GET, BLIND_WRITE, OTHER].map((kind) => wave.filter((index) => kinds[index] === kind));
   return waves.flatMap(ofOneKind);
 }
-
-export { MultiSender as MultiRun };

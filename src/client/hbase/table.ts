@@ -35,7 +35,7 @@ import type { Action } from './actions.ts';
 import { groupCells } from './cells.ts';
 import type { RawCell } from './cells.ts';
 import type { Cluster, RegionCall } from './cluster.ts';
-import { MultiRun } from './multi.ts';
+import { MultiSender } from './multi.ts';
 import { callMultiRow } from './multi_row.ts';
 import { RegionScan } from './region_scan.ts';
 import { isReplace, runWithReplaces } from './replace.ts';
@@ -174,7 +174,7 @@ export class HBaseTable implements TableBackend {
     return session.run(
       `${what} on table '${this.name}'`,
       this.#limits,
-      (op) => new MultiRun(op, locator, this.#table, sent, isIdempotent).run(),
+      (op) => new MultiSender(op, locator, this.#table, sent, isIdempotent).run(),
       isPart,
     );
   }
