@@ -3,6 +3,8 @@
 import ts from 'typescript';
 
 const WIDTH = 100;
+/** A method has this parameter only to refuse options that it does not take. */
+const SURPLUS = '...rest: []';
 
 /**
  * The text that stands for a helper type, given its type arguments, even if the package exports it.
@@ -88,7 +90,8 @@ export class Signatures {
     const code = withoutModifiers(name + expanded)
       .replaceAll(isMember ? /\r?\n {2}/g : /\r?\n/g, '\n')
       .replace(/;$/, '');
-    if (expanded === source || ts.isTypeNode(node)) return code;
+    const isAsWritten = expanded === source && !source.includes(SURPLUS);
+    if (isAsWritten || ts.isTypeNode(node)) return code;
     return wrap(
       simplify(ts.isFunctionLike(node) ? this.#call(node, /^[^<(]*/.exec(code)[0]) : code),
     );
@@ -112,8 +115,7 @@ export class Signatures {
    */
   #call(node, name) {
     const flat = (part) => simplify(oneLine(withoutModifiers(this.#text(part, new Map()))));
-    // A method has such a parameter only to refuse options that it does not take.
-    const parameters = node.parameters.map(flat).filter((one) => one !== '...rest: []');
+    const parameters = node.parameters.map(flat).filter((one) => one !== SURPLUS);
     const result = flat(node.type);
     const used = [...parameters, result].join(' ').split(/\W+/);
     const types = (node.typeParameters ?? [])

@@ -51,8 +51,9 @@ export class Backups {
     tables: readonly string[] | null,
     out: string,
     options: ExportOptions = {},
+    ...rest: []
   ): Promise<ExportManifest> {
-    checkCall(BACKUPS_CHECKS, 'export', [tables, out, options], this.#connection);
+    checkCall(BACKUPS_CHECKS, 'export', [tables, out, options, ...rest], this.#connection);
     const connection = this.#connection;
     const engine = connection.engine;
     const env = machineOf(engine.env);
@@ -83,8 +84,9 @@ export class Backups {
   async import(
     dir: string | readonly string[],
     options: ImportOptions = {},
+    ...rest: []
   ): Promise<ImportedTable[]> {
-    checkCall(BACKUPS_CHECKS, 'import', [dir, options], this.#connection);
+    checkCall(BACKUPS_CHECKS, 'import', [dir, options, ...rest], this.#connection);
     const connection = this.#connection;
     const engine = connection.engine;
     const env = machineOf(engine.env);
@@ -111,8 +113,8 @@ export class Backups {
    * console.log(kind); // incremental
    * ```
    */
-  async create(dest: string, options: BackupOptions = {}): Promise<BackupSummary> {
-    checkCall(BACKUPS_CHECKS, 'create', [dest, options], this.#connection);
+  async create(dest: string, options: BackupOptions = {}, ...rest: []): Promise<BackupSummary> {
+    checkCall(BACKUPS_CHECKS, 'create', [dest, options, ...rest], this.#connection);
     const engine = this.#connection.engine;
     return engine.track(async () =>
       summaryOf(await createBackup(limitCalls(engine, dest), dest, options)),
@@ -173,8 +175,8 @@ export class Backups {
    * console.log(await people.exists('ada')); // true
    * ```
    */
-  async fork(dir: string, options: ForkOptions = {}): Promise<ForkReport> {
-    checkCall(BACKUPS_CHECKS, 'fork', [dir, options], this.#connection);
+  async fork(dir: string, options: ForkOptions = {}, ...rest: []): Promise<ForkReport> {
+    checkCall(BACKUPS_CHECKS, 'fork', [dir, options, ...rest], this.#connection);
     const engine = this.#connection.engine;
     return engine.track(() => forkStore(engine, dir, options));
   }

@@ -36,7 +36,7 @@ function holdSlowRows() {
   const { promise, resolve } = Promise.withResolvers<void>();
   const rows: string[] = [];
   const spy = vi.spyOn(Caller.prototype, 'write').mockImplementation(function (...args) {
-    rows.push(Buffer.from(args[2].row).toString());
+    rows.push(Buffer.from(args[1].row).toString());
     const run = () => write.apply(this, args);
     return rows.at(-1)!.startsWith('slow') ? promise.then(run) : run();
   });

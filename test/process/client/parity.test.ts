@@ -1,4 +1,6 @@
 /** The cases of test/model/parity through `connect()`, on a Cellar server and on Apache HBase. */
+import { BackendTable } from '../../../src/base/calls/index.ts';
+import { Mistakes } from '../../../src/base/model/index.ts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from '../../../src/index.ts';
 import { CASES } from '../../model/parity/cases.ts';
@@ -16,7 +18,9 @@ const withoutNulls = (table) =>
   });
 
 const pathsOf = (db, isNative) => [
-  ...tablePaths('connect', (_, name) => withoutNulls(db.table(name))),
+  ...tablePaths('connect', (_, name) =>
+    withoutNulls(BackendTable.own(db.table(name), Mistakes.IGNORED)),
+  ),
   ...(isNative
     ? []
     : [

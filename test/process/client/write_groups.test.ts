@@ -256,9 +256,9 @@ describe('over a socket', () => {
     const { proxy, table } = await startProxied({ retryWrites: true });
     const get = Reflect.get(EmbeddedTable.prototype, 'get');
     using gets = vi.spyOn(EmbeddedTable.prototype, 'get');
-    gets.mockImplementation(async function (row, options) {
-      if (options?.asOf !== undefined) throw new SnapshotTooOld('the history is gone');
-      return get.call(this, row, options);
+    gets.mockImplementation(async function (row, request) {
+      if (request.asOf !== undefined) throw new SnapshotTooOld('the history is gone');
+      return get.call(this, row, request);
     });
     proxy.loseNextResponse();
     expect(await outcomesOf(table)).toEqual([...EXPECTED.slice(0, 2), 3, 3, 3]);

@@ -1,6 +1,6 @@
 /** A typed table converts usual values in place. The codecs themselves say what must come out. */
 import * as fc from 'fast-check';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { codecs, open, typedTable } from '../../../src/index.ts';
 
 const COLUMNS = {
@@ -128,16 +128,4 @@ test('a record is stored as a plain put of its encoded values is, or refused as 
     }),
     { numRuns: 40, examples: [[{}]] },
   );
-});
-
-test('a typed put calls a `put` that the program has replaced', async () => {
-  await using both = await tables();
-  const { raw, typed } = both;
-  for (const owner of [Object.getPrototypeOf(raw), raw]) {
-    const spy = vi.spyOn(owner, 'put').mockRejectedValue(new Error('injected'));
-    const put = typedTable(raw, COLUMNS).put('r', { 'f:b': true });
-    spy.mockRestore();
-    await expect(put).rejects.toThrow('injected');
-  }
-  expect(await typed.get('r')).toBeNull();
 });

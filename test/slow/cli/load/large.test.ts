@@ -27,7 +27,7 @@ test.each([
 ])('lines of a megabyte with the flags %j make batches of %j', async (flags, sizes) => {
   const { cli, load } = await prepared(`id,v\n${lines(12, (i) => `k${i},${'x'.repeat(1e6)}`)}`);
   await cli.run(words('put t old d:v x'));
-  const batch = vi.spyOn(EmbeddedTable.prototype, 'batch');
+  const batch = vi.spyOn(EmbeddedTable.prototype, 'tryBatch');
   onTestFinished(() => batch.mockRestore());
   expect(await load(flags)).toMatchObject({ status: 0, count: 13 });
   expect(batch.mock.calls.map(([all]) => all.length)).toEqual(sizes);

@@ -1,4 +1,5 @@
 /** A write meets the step of a build at each point where the step holds no lock. */
+import { EmbeddedTable } from '../../../../../src/core/engine/index.ts';
 import { describe, expect, test, vi } from 'vitest';
 import { verifyIndex } from '../../../../../src/records/index.ts';
 import { DuplicateValueException, codecs, declareTable } from '../../../../../src/index.ts';
@@ -47,14 +48,12 @@ describe.each(Object.entries(MEETINGS))('a write that %s', (_, meet) => {
   async function buildBeside(db, change) {
     const table = await declareTable(db, PLAIN);
     await table.put('b', { n: 1 }, { ttl: 60_000 });
-    const prototype: { fillIndex: (family) => Promise<unknown> } = Object.getPrototypeOf(
-      db.table('t'),
-    );
-    const { fillIndex } = prototype;
+    const { prototype } = EmbeddedTable;
+    const fillIndex = Reflect.get(prototype, 'fillIndex');
     const spy = vi.spyOn(prototype, 'fillIndex').mockImplementation(async (family) => {
       if (family === '') return null;
       spy.mockRestore();
-      const step = () => fillIndex.call(db.table('t'), family);
+      const step = () => fillIndex.call(new EmbeddedTable(db.engine, 't'), family);
       await meet(db.engine, step, () => db.transact(async (tx) => change(table.within(tx))));
       return step();
     });

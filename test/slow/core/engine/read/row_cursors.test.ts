@@ -79,10 +79,10 @@ test.each([
   await db.close();
 });
 
-test('typed reads go through a get and a scan that a program has replaced', async () => {
+test("typed reads go through the get and the scan of a program's wrapper", async () => {
   const db = await openEngine('/data', { env: memoryEnv() });
   await db.admin.createTable({ name: 't', families: ['f'] });
-  const raw = db.table('t');
+  const raw = { ...db.table('t') };
   const table = typedTable(raw, FIELDS);
   await table.put('r', { 'f:n': 1 });
   const spies = [vi.spyOn(raw, 'get'), vi.spyOn(raw, 'scan')];
