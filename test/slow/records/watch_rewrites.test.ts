@@ -128,18 +128,27 @@ test('a compaction that keeps no history, for lack of space, resets the watch', 
   await expectCopy(copy, {}, 1);
 });
 
-test('a vacuum erases the history that a watch has yet to check, and resets it', async () => {
+test('a vacuum lets the watch check a compaction first, and so does not reset it', async () => {
   const { db } = await start();
   await uncoverByDelete(db);
   const copy = copyOf(db);
   await expectCopy(copy, { a: 'old' });
-  const { reads, past, catalog } = db.engine;
+  const { reads } = db.engine;
   const getIn = reads.getIn.bind(reads);
-  const isErased = () => expect(past.floors.of(catalog.get('t').id)).toBeGreaterThan(0n);
   vi.spyOn(reads, 'getIn').mockImplementationOnce((...args) =>
-    vi.waitFor(isErased, PATIENT).then(() => getIn(...args)),
+    new Promise((resolve) => setTimeout(resolve, 50)).then(() => getIn(...args)),
   );
   await major(db);
   expect(await db.admin.vacuum('t')).toMatchObject({ holders: [] });
+  await expectCopy(copy, {});
+});
+
+test('a check that cannot read resets the watch', async () => {
+  const { db } = await start();
+  await uncoverByDelete(db);
+  const copy = copyOf(db);
+  await expectCopy(copy, { a: 'old' });
+  vi.spyOn(db.engine.reads, 'getIn').mockRejectedValueOnce(new Error('the disk has failed'));
+  await major(db);
   await expectCopy(copy, {}, 1);
 });

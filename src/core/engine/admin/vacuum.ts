@@ -29,6 +29,7 @@ import type { Catalog } from '../state/catalog.ts';
 import type { PastTables } from '../state/past_tables.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import type { TableState } from '../state/table_state.ts';
+import type { Watches } from '../watch/watches.ts';
 import { inferLineage, recordLineage } from './lineage.ts';
 import { findCopies, findHolders } from './vacuum_holders.ts';
 import type { HolderDependencies } from './vacuum_holders.ts';
@@ -42,6 +43,7 @@ interface VacuumDependencies extends HolderDependencies {
   readonly readPoint: ReadPoint;
   readonly installer: Installer;
   readonly background: Background;
+  readonly watches: Pick<Watches, 'of'>;
 }
 
 export class Vacuum {
@@ -205,10 +207,12 @@ export class Vacuum {
 
   /** Returns the TSO up to which the history would be gone if nobody needed it. */
   async #compactWithoutHistory(tables: readonly TableState[]): Promise<bigint> {
-    const { background } = this.#deps;
+    const { background, watches } = this.#deps;
     for (const table of tables) {
       await background.flushTable(table);
       await background.compactTable(table, true);
+      // The watches check these rewrites against the history, and would be reset without it.
+      await watches.of(table.name)?.checks.settled;
     }
     return this.#giveUpHistory(tables);
   }

@@ -4,7 +4,7 @@
  * As in HBase, a rewrite may drop a surplus version that an expiry or a version delete has uncovered,
  * or purge a marker that hides a put in memory. No write names such a row, but the rewrite's history
  * file has it. So each watched row of that file is read as of just before the install, and as of the
- * install. Nothing is pinned for that, so that a watch keeps no history from a vacuum or a full disk.
+ * install. Nothing is pinned for that, so that a watch keeps no history on a full disk.
  */
 import { equalBytes, highOf, lowOf } from '../../../base/cell/index.ts';
 import { normalizeRead } from '../../../base/model/index.ts';

@@ -36,8 +36,9 @@ interface CheckDependencies {
 
 export class RewriteChecks {
   readonly #deps: CheckDependencies;
-  /** The first one is being checked. */
-  readonly #pending: Rewrite[] = [];
+  /** Resolves when the rewrites added so far are checked, one after another. Never rejects. */
+  settled: Promise<void> = Promise.resolve();
+  #pendingCount = 0;
 
   constructor(deps: CheckDependencies) {
     this.#deps = deps;
@@ -45,26 +46,27 @@ export class RewriteChecks {
 
   add(rewrite: Rewrite): void {
     const { running, reset } = this.#deps;
-    if (this.#pending.length === PENDING_MAX) return reset();
+    if (this.#pendingCount === PENDING_MAX) return reset();
     rewrite.file.hold();
-    if (this.#pending.push(rewrite) > 1) return;
-    const checks = this.#checkAll().then(() => void running.delete(checks));
-    running.add(checks);
+    this.#pendingCount++;
+    const check: Promise<void> = this.settled
+      .then(() => this.#checkOrReset(rewrite))
+      .then(() => void running.delete(check));
+    running.add((this.settled = check));
   }
 
-  async #checkAll(): Promise<void> {
+  async #checkOrReset(rewrite: Rewrite): Promise<void> {
     const { env, logger, reset } = this.#deps;
-    await yieldToLoop(env.timers);
-    for (let rewrite; (rewrite = this.#pending[0]) !== undefined; this.#pending.shift()) {
-      try {
-        await this.#check(rewrite);
-      } catch (error) {
-        if (this.#mayContinue(rewrite))
-          logger.warn({ err: error }, 'failed to read the rows of a rewrite: resetting watches');
-        reset();
-      } finally {
-        rewrite.file.released();
-      }
+    try {
+      await yieldToLoop(env.timers);
+      await this.#check(rewrite);
+    } catch (error) {
+      if (this.#mayContinue(rewrite))
+        logger.warn({ err: error }, 'failed to read the rows of a rewrite: resetting watches');
+      reset();
+    } finally {
+      rewrite.file.released();
+      this.#pendingCount--;
     }
   }
 

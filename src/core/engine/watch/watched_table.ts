@@ -41,17 +41,17 @@ export interface DeliveryDependencies {
 export class WatchedTable {
   readonly watches: RangeIndex<Watch> = new RangeIndex();
   readonly lists: KeyLists;
+  readonly checks: RewriteChecks;
   readonly #deps: DeliveryDependencies;
   /** The writes that await their delivery: first `#earlier`, then `#keys`. */
   readonly #earlier: (string[] | WrittenFile)[] = [];
   readonly #keys: string[] = [];
-  readonly #checks: RewriteChecks;
   #isDelivering = false;
 
   constructor(deps: DeliveryDependencies) {
     this.#deps = deps;
     this.lists = new KeyLists(deps.memory);
-    this.#checks = new RewriteChecks({
+    this.checks = new RewriteChecks({
       ...deps,
       watches: this.watches,
       onChanged: (row) => {
@@ -80,7 +80,7 @@ export class WatchedTable {
   /** Notes a rewrite, in the step of its install. The rows that it has changed count as written. */
   rewrote(rewrite: Rewrite): void {
     const { firstRow, lastRow } = rewrite.file.info;
-    if (this.#overlaps(firstRow!, lastRow!)) this.#checks.add(rewrite);
+    if (this.#overlaps(firstRow!, lastRow!)) this.checks.add(rewrite);
   }
 
   /** Resets every watch. */
