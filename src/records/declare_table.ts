@@ -1,4 +1,5 @@
 /** Declares a typed table: creates it, or brings it in line with the declaration. */
+import { ownTable, requireBackend } from './own_table.ts';
 import { realEnv, toError } from '../io/index.ts';
 import { partFormOf } from '../base/model/saved_types/key_parts.ts';
 import {
@@ -229,6 +230,7 @@ function checkArguments(db: PortableConnection, declaration: object, surplus: un
   checkConnection(db);
   checkOptionNames(declaration, MEMBERS, 'declareTable');
   refuseOptions('declareTable', surplus);
+  requireBackend(ownTable(db, 'any'), 'declareTable');
 }
 
 /**

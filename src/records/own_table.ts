@@ -2,7 +2,8 @@
  * Finds the `OwnTable` through which a typed table makes its calls. That is a second `Table` over
  * the same backend, so a spy on the program's table does not see them.
  */
-import { BackendTable, PinnedTable, usesBeside } from '../base/calls/index.ts';
+import { IllegalArgumentException } from '../base/model/index.ts';
+import { BackendTable, NO_BACKEND, PinnedTable, usesBeside } from '../base/calls/index.ts';
 import type { OwnTable, UsesBeside } from '../base/calls/index.ts';
 
 /** Returns the `OwnTable` of a connection's or a pin's table. */
@@ -18,3 +19,14 @@ export const ownTable = <T extends object>(
 /** As `usesBeside`, for a call of the typed table over `table`. */
 export const besideOf = ({ mistakes, name }: OwnTable): UsesBeside | null =>
   usesBeside(mistakes, name);
+
+/**
+ * Throws IllegalArgumentException unless the table has a backend. A declared table needs that to build
+ * its indexes, and to read them at one point in time.
+ */
+export function requireBackend({ backend }: Pick<OwnTable, 'backend'>, operation: string): void {
+  if (backend !== NO_BACKEND) return;
+  throw new IllegalArgumentException(
+    `${operation} needs Cellar's own table, not a wrapper of one or a table of another copy of the package: pass the connection itself, and load one copy of cellardb`,
+  );
+}

@@ -45,7 +45,7 @@ import { BackendTable, checkDelete, checkSelectorsIn, isBareTarget } from '../ba
 import { operationsOf, requireOperations, toRequest, withSummary } from '../base/calls/index.ts';
 import type { GuardedWrite, OwnTable } from '../base/calls/index.ts';
 import { namingOperation } from '../base/calls/watched_promise.ts';
-import { besideOf, toOwnTable } from './own_table.ts';
+import { besideOf, requireBackend, toOwnTable } from './own_table.ts';
 
 const OPTION_NAMES: ReadonlySet<string> = new Set(['key']);
 const FINDING = 'check that a record exists';
@@ -89,6 +89,7 @@ type TableMethods = Methods<
 export function tableView(raw: Table, records: Records): TableMethods {
   const { schema, indexes } = records;
   const table = toOwnTable(raw);
+  if (indexes !== null) requireBackend(table, 'A declared table');
   const writable = (): OwnTable => writableTable(table, records);
   table.backend.noteKey?.(schema.table);
   const named = <T>(call: () => Promise<T>): Promise<T> => namingAsync(schema.table, call);

@@ -24,7 +24,7 @@ import type { RecordSchema } from '../record_schema.ts';
 import { canFold, planTotals } from '../totals.ts';
 import { namingOperation } from '../../base/calls/watched_promise.ts';
 import { PagedScanner } from '../../base/calls/scanner.ts';
-import { RecordOperations, type OwnTable } from '../../base/calls/index.ts';
+import { requireOperations, type OwnTable } from '../../base/calls/index.ts';
 import { notingRows, type UsesNow } from '../noted_reads.ts';
 import { VALUE_BOUNDS } from '../key_range.ts';
 import { encodeLookup, rangeOf, typedRangeOf } from './index_range.ts';
@@ -160,11 +160,11 @@ export class IndexView {
   #read<T>(asOf: AsOf | undefined, read: Read<T>): Promise<T> {
     const [source, known, name] = [this.#source, this.#known, this.#name];
     if ('check' in source) {
-      if (asOf !== undefined || !(source instanceof RecordOperations))
-        throw new IllegalArgumentException(
-          "In a transaction, an index takes no asOf, and needs the transaction's own table",
-        );
-      return source.readAsOne((reads) => known.useAtOnce(name, (entries) => read(reads, entries)));
+      if (asOf !== undefined)
+        throw new IllegalArgumentException('In a transaction, an index takes no asOf');
+      return requireOperations(source, 'read an index').readAsOne((reads) =>
+        known.useAtOnce(name, (entries) => read(reads, entries)),
+      );
     }
     return known.use(name, (entries) =>
       readSteadily(source, asOf, (reads) => read(reads, entries)),

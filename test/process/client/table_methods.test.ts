@@ -1,6 +1,6 @@
 /** The methods of a table, as a program handles them, on every backend. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { codecs, declareTable, open, typedTable } from '../../../src/index.ts';
+import { BufferedWriter, codecs, declareTable, open, typedTable } from '../../../src/index.ts';
 import { BACKENDS, dropAll, uniqueName } from '../../support/backends.ts';
 import type { Opened } from '../../support/backends.ts';
 
@@ -74,6 +74,15 @@ describe.each(BACKENDS)('$name', (backend) => {
     await view.delete('w');
   });
 
+  test('a declared table refuses a wrapper, before any change', async () => {
+    const wrapping = { admin: db.admin, table: (table) => ({ ...db.table(table) }) };
+    const declaration = { name, fields: { n: codecs.text }, indexes: { byN: { on: ['n'] } } };
+    const before = await db.admin.describeTable(name);
+    await expect(declareTable(wrapping, declaration)).rejects.toThrow("needs Cellar's own table");
+    expect(await db.admin.describeTable(name)).toEqual(before);
+    expect(() => users.within({ table: wrapping.table })).toThrow("needs Cellar's own table");
+  });
+
   test('a typed view of a wrapper of tx reads and puts, and refuses an update', async () => {
     const { value } = await users.raw.transact('t', async (tx) => {
       const view = users.within({ ...tx });
@@ -83,6 +92,21 @@ describe.each(BACKENDS)('$name', (backend) => {
     });
     expect([value, await users.get('t')]).toEqual([{ n: 'x' }, { n: 'x' }]);
   });
+});
+
+test("Cellar's calls of a wrapper are not beside the tx whose work has caused them", async () => {
+  await using db = await open(undefined, { inMemory: true, strict: true });
+  await db.admin.createTable({ name: 't', families: ['d'] });
+  const wrapper = { ...db.table('t') };
+  const writer = new BufferedWriter(wrapper);
+  await wrapper.put('counted', CELL);
+  await writer.put('earlier', CELL);
+  await db.transact(async (tx) => {
+    await typedTable(wrapper, { 'd:n': codecs.text }).aggregate({ prefix: 'counted' });
+    tx.table('t').put('counted', CELL);
+    await writer.flush();
+  });
+  expect(await wrapper.exists('earlier')).toBe(true);
 });
 
 test('the timed methods of a table with a slow log keep their names', async () => {
