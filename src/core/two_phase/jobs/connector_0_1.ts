@@ -1,6 +1,6 @@
 /**
  * The rules for version 0.1 of the Flink connector. It writes the same labels but joins no job
- * sink, so its jobs are told apart by label prefix and by time.
+ * sink, so its jobs are distinguished by label prefix and by time.
  */
 import type { LedgerRecord } from '../ledger.ts';
 import type { Origin, Writer, Written } from './job_sink.ts';
