@@ -1,10 +1,11 @@
 /** Indexes that are not unique behave alike on every backend, Apache HBase included. */
+import { BackendTable } from '../../../src/base/calls/index.ts';
 import { once } from 'node:events';
 import net from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { maintaining, verifyIndex } from '../../../src/records/index.ts';
 import { codecs, connect, declareTable, required, startServer } from '../../../src/index.ts';
-import { seeded } from '../../../src/io/index.ts';
+import { overriding, seeded } from '../../../src/io/index.ts';
 import { cancelPush, pullTables, pushStore } from '../../../src/tools/migration/index.ts';
 import { BACKENDS, HBASE_URL, dropAll, uniqueName } from '../../support/backends.ts';
 import { TIMEOUT, sides } from '../../support/migration.ts';
@@ -36,16 +37,14 @@ function mortal(db, random) {
     if (--callsLeft < 0) throw new Error('killed');
   };
   const table = (name) => {
-    const own = db.table(name);
-    const dying = {
-      name,
-      scan: (options) => own.scan(options),
-      // A table without `put` is taken for a pin.
-      put: async (...args) => (live(), own.put(...args)),
-      batch: async (...args) => (live(), own.batch(...args)),
-      transact: (row, work) => own.transact(row, (tx) => work(tx).then((value) => (live(), value))),
-    };
-    return dying;
+    const { backend, mistakes } = BackendTable.own(db.table(name));
+    const dying = overriding(backend, {
+      write: async (...args) => (live(), backend.write(...args)),
+      batch: async (...args) => (live(), backend.batch(...args)),
+      transact: (request, work) =>
+        backend.transact(request, (tx) => work(tx).then((value) => (live(), value))),
+    });
+    return new BackendTable(dying, mistakes);
   };
   return { kind: db.kind, admin: db.admin, table };
 }
