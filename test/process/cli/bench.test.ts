@@ -1,4 +1,5 @@
 /** `cellar bench` on each target: its results, its refusals, and that it leaves nothing behind. */
+import { HBaseAdmin } from '../../../src/client/hbase/admin.ts';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
@@ -268,8 +269,8 @@ describe.each(['a Cellar server', ...(HBASE_URL === undefined ? [] : ['Apache HB
     });
 
     test.each(['createTable', 'load'])('Ctrl-C during %s leaves nothing', async (method) => {
-      const { bench, on, db, store, expectUnchanged } = await served(isHBase);
-      const { admin } = isHBase ? db : store;
+      const { bench, on, store, expectUnchanged } = await served(isHBase);
+      const admin = isHBase ? HBaseAdmin.prototype : store.admin;
       let press: () => void;
       wrap(method === 'load' ? Driver.prototype : admin, method, (call) => [call(), press()][0]);
       const onInterrupt = (handler) => (press ??= handler);
