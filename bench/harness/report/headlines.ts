@@ -25,18 +25,24 @@ export const PLOTTED: readonly Headline[] = [
 
 export const LISTED: readonly Headline[] = [
   ['transactions', 'tpcc-prefix/concurrent', 'TPC-C by prefix transactions'],
+  ['queries', 'summed/sum-groups', 'Sums by group over 100,000 records'],
+  ['queries', 'summed/second-sum-groups', 'The same sums from a second process'],
   ['embedded', 'narrow/load', 'Loading a million rows'],
   ['embedded', 'narrow/uniform', 'Random reads of those rows'],
   ['server', 'small/start', "From a server's start to its first response, at `SYNC_WAL`"],
 ];
 
-/** Rows of the named benchmarks in docs/bench.md, whose first figures are Cellar's and SQLite's. */
-const QUOTED: readonly (readonly [row: string, label: string, unit: string])[] = [
+/**
+ * Rows of the named benchmarks in docs/bench.md. SQLite's figure follows Cellar's, which is the
+ * row's first unless `column` says otherwise.
+ */
+const QUOTED: readonly (readonly [row: string, label: string, unit: string, column?: number])[] = [
   ['Vitest', 'A suite of 300 tests in Vitest', 's'],
   ['export', 'An export', 'MB/s'],
   ['import', 'An import', 'MB/s'],
   ['backup', 'A full backup', 'MB/s'],
   ['restore', 'A restore', 'MB/s'],
+  ['gets, one at a time', 'Gets from a second process', 'op/s', 3],
 ];
 
 /** Returns the README's plot as SVG. */
@@ -54,8 +60,9 @@ export function plotHeadlines(resultOf: ResultOf): string {
 /** Returns the README's list of further figures as Markdown. */
 export function listHeadlines(resultOf: ResultOf): string {
   const page = readFileSync(path.join(ROOT, 'docs/bench.md'), 'utf8');
-  const quoted = QUOTED.map(([row, label, unit]) => {
-    const [, ours, peer] = new RegExp(`^\\| ${row} \\| (.*?) \\| (.*?) \\|`, 'm').exec(page) ?? [];
+  const quoted = QUOTED.map(([row, label, unit, column = 1]) => {
+    const cells = new RegExp(`^\\| (${row} \\| .*) \\|$`, 'm').exec(page)?.[1]?.split(' | ');
+    const [ours, peer] = cells?.slice(column) ?? [];
     return {
       label,
       note: ours === undefined ? 'not measured' : `${ours} ${unit} (SQLite: ${peer})`,

@@ -57,8 +57,9 @@ export class LevelDriver {
   }
 
   /**
-   * Returns the rate of keys in a new database. The time includes the close, so that each store pays
-   * for its own flush. Throws if the database then has other keys than it should.
+   * Returns the rate of keys in a new database. The time includes the close and the next open, since
+   * Cellar flushes in the one and classic-level in the other. Throws if the database then has other
+   * keys than it should.
    */
   async take(turn: Turn): Promise<Sample> {
     if (turn.kind !== 'level') throw new Error(`Level has no turn of kind ${turn.kind}`);
@@ -73,9 +74,9 @@ export class LevelDriver {
     const sample = await rate(async () => {
       await (write.type === 'clear' ? db.clear() : this.#writeBatches(db, write));
       await db.close();
+      await db.open();
       return this.#keys.length;
     });
-    await db.open();
     deepEqual(await db.keys().all(), write.type === 'put' ? this.#keys.toSorted() : []);
     await db.close();
     rmSync(this.#dir, { recursive: true });
