@@ -58,8 +58,8 @@ for line in 1.20 2; do
 done
 
 echo '-- fixtures'
-node test/release/write_data.mjs . "$work/fixtures/data-$version.json.gz"
-node test/release/write_migrations.mjs . "$work/fixtures/migrations-$version.json.gz"
+node test/release/write_data.mjs "$work/fixtures/data-$version.json.gz"
+node test/release/write_migrations.mjs "$work/fixtures/migrations-$version.json.gz"
 mv "$work"/fixtures/* test/release/
 npx vitest run test/release/ test/process/{stored_data,migration/released_states}
 

@@ -22,6 +22,7 @@ import {
 } from '../../src/index.ts';
 import type { StoreConnection } from '../../src/index.ts';
 import { decodeLease } from '../../src/tools/backup/chain/lease_note.ts';
+import { backupStoreId, digestOrigin, listInherited } from '../../src/tools/backup/chain/origin.ts';
 import { readOvertaken } from '../../src/tools/backup/create/claim.ts';
 import { readKey } from '../../src/tools/backup/create/destination.ts';
 import { mergeBackups, pruneBackups } from '../../src/tools/backup/index.ts';
@@ -64,6 +65,10 @@ function unpack(release: Release, folder: string): string {
   }
   return path.join(work, folder);
 }
+
+/** Up to 0.9.0, a release wrote the lowest version of a format that could hold the data. */
+const isEarly = (release: Release) => RELEASES.indexOf(release) <= RELEASES.indexOf('0.9.0');
+const backupVersion = (release: Release, lowest: number) => (isEarly(release) ? lowest : 9);
 
 async function commitPrepared(db: StoreConnection) {
   const prepared = await db.transactions.list({ state: 'PREPARED' });
@@ -109,8 +114,8 @@ describe.each(RELEASES)('written by %s', (release) => {
     const chain = unpack(release, 'chain-1');
     const { backups } = await listBackups(machine(), chain);
     expect(backups.map(({ kind, version }) => `${kind} ${version}`)).toEqual([
-      'full 1',
-      'incremental 1',
+      `full ${backupVersion(release, 1)}`,
+      `incremental ${backupVersion(release, 1)}`,
     ]);
     expect((await verifyBackups(machine(), chain, null)).faults).toEqual([]);
     await restoreBackup(machine(), chain, path.join(work, 'new'), {
@@ -124,7 +129,7 @@ describe.each(RELEASES)('written by %s', (release) => {
   test('a backup chain restores with its prepared transactions', async () => {
     const chain = unpack(release, 'chain-2');
     expect((await listBackups(machine(), chain)).backups.at(-1)?.version).toBe(
-      release === '0.1.0' ? 2 : 3,
+      backupVersion(release, release === '0.1.0' ? 2 : 3),
     );
     expect((await verifyBackups(machine(), chain, null)).faults).toEqual([]);
     await restoreBackup(machine(), chain, path.join(work, 'new'));
@@ -245,7 +250,9 @@ describe.each(RELEASES.slice(1))('formats since 0.1.0-2, written by %s', (releas
     { folder: 'export-formulas', version: 3, table: 'sheet', cells: ['r =f:q@1==1+1'] },
   ])('an export of format $version imports', async ({ folder, version, table, cells }) => {
     const dir = unpack(release, folder);
-    expect(fs.readJsonSync(path.join(dir, '_cellar.json'))).toMatchObject({ version });
+    expect(fs.readJsonSync(path.join(dir, '_cellar.json'))).toMatchObject({
+      version: isEarly(release) ? version : 4,
+    });
     const db = await openAt(path.join(work, 'new'));
     await db.backups.import(dir, { create: true });
     expect(await cellsOf(db, table)).toEqual(cells);
@@ -272,7 +279,9 @@ describe.each(RELEASES.slice(2))('formats since 0.2.0, written by %s', (release)
 
   test('a backup of format 4 goes on and restores', async () => {
     const chain = unpack(release, 'chain-branch');
-    expect((await listBackups(machine(), chain)).backups.at(-1)?.version).toBe(4);
+    expect((await listBackups(machine(), chain)).backups.at(-1)?.version).toBe(
+      backupVersion(release, 4),
+    );
     await using db = await openAt(unpack(release, 'copy'));
     await db.table('App:People').put('zz', { 'G?:note': 'new' }, { ts: 7 });
     const { id } = await db.backups.create(chain, { incremental: true });
@@ -331,7 +340,9 @@ describe.each(RELEASES.slice(3))('formats since 0.3.0, written by %s', (release)
 
   test('a backup of format 5 goes on and restores', async () => {
     const chain = unpack(release, 'chain-joined');
-    expect((await listBackups(machine(), chain)).backups.at(-1)?.version).toBe(5);
+    expect((await listBackups(machine(), chain)).backups.at(-1)?.version).toBe(
+      backupVersion(release, 5),
+    );
     expect((await verifyBackups(machine(), chain, null)).faults).toEqual([]);
     await using db = await openAt(unpack(release, 'records-killed'));
     await eventsOf(db).put(['b', 1], { 'f:json': 'new' });
@@ -396,7 +407,9 @@ describe.each(RELEASES.slice(6))('formats since 0.6.0, written by %s', (release)
       const from = unpack(release, folder);
       const dir = folder === 'chain-expiring' ? path.join(work, 'new') : from;
       if (dir !== from) {
-        expect((await listBackups(machine(), from)).backups).toMatchObject([{ version: 8 }]);
+        expect((await listBackups(machine(), from)).backups).toMatchObject([
+          { version: backupVersion(release, 8) },
+        ]);
         await restoreBackup(machine(), from, dir);
       }
       await using db = await openAt(dir);
@@ -412,7 +425,10 @@ describe.each(RELEASES.slice(6))('formats since 0.6.0, written by %s', (release)
       const strict = { name: 'lapsed', fields: { ...fields, plan: required(codecs.text) } };
       await expect(declareTable(db, strict)).rejects.toThrow('plan');
       const typesOf = async (name) => readSavedTypes(await db.admin.describeTable(name));
-      await expect(declareTable(db, { ...strict, name: 'omitted' })).rejects.toThrow('plan');
+      // Later releases create no record through a declaration that omits a required field.
+      if (isEarly(release)) {
+        await expect(declareTable(db, { ...strict, name: 'omitted' })).rejects.toThrow('plan');
+      }
       expect([...(await typesOf('carts')).owners]).toEqual([['items', 'd']]);
     },
   );
@@ -526,6 +542,45 @@ describe.each(RELEASES.slice(8))('formats since 0.8.0, written by %s', (release)
   });
 });
 
+describe.each(RELEASES.slice(10))('formats since 0.10.0, written by %s', (release) => {
+  test('a restore drops the delete marker that a compaction dropped', async () => {
+    await restoreBackup(machine(), unpack(release, 'chain-dropping'), path.join(work, 'new'));
+    await using db = await openAt(path.join(work, 'new'));
+    expect(await cellsOf(db, 't')).toEqual(['r f:q@1=again']);
+  });
+
+  test('an index of version 3 has the record that lacks its second field', async () => {
+    await using db = await openAt(unpack(release, 'dropping'));
+    const tools = await declareTable(db, {
+      name: 'tools',
+      fields: { owner: codecs.text, n: codecs.int },
+      indexes: { byOwner: { on: ['owner', 'n'] } },
+      onProgress: () => expect.unreachable('a build'),
+    });
+    const records = await tools.index('byOwner').scan().toArray();
+    expect(records.map(({ row }) => row)).toEqual(['saw', 'axe']);
+  });
+
+  test('a copy takes a new chain of its source, but only in place of its cells', async () => {
+    const next = path.join(work, 'next');
+    await using source = await openAt(unpack(release, 'dropping'));
+    await source.table('t').delete('r');
+    await source.table('t').put('s', { 'f:q': 'new' }, { ts: 1 });
+    await source.backups.export(['t'], next, { incremental: 'or-full' });
+    await using copy = await openAt(unpack(release, 'following'));
+    await expect(copy.backups.import(next)).rejects.toThrow('replace');
+    await copy.backups.import(next, { replace: true });
+    expect(await cellsOf(copy, 't')).toEqual(['s f:q@1=new']);
+  });
+
+  test('a restored store knows the store and table that it came from', async () => {
+    await using source = await openAt(unpack(release, 'dropping'));
+    await using restored = await openAt(unpack(release, 'restored'));
+    const origin = digestOrigin(backupStoreId(source.engine.manifest), 't', []);
+    expect(listInherited(restored.engine.manifest)).toContainEqual([origin, 't']);
+  });
+});
+
 describe.each(RELEASES.slice(5))('formats since 0.5.0, written by %s', (release) => {
   test.each(['indexed', 'indexed-killed', 'chain-indexed'])(
     'the indexes in %s are read as they are',
@@ -565,7 +620,9 @@ describe.each(RELEASES.slice(5))('formats since 0.5.0, written by %s', (release)
     const to = unpack(release, 'leased');
     const list = async () => (await listBackups(machine(), to)).backups;
     const before = await list();
-    expect(new Set(before.map(({ version }) => version))).toEqual(new Set([7]));
+    expect(new Set(before.map(({ version }) => version))).toEqual(
+      new Set([backupVersion(release, 7)]),
+    );
     expect(before.some(({ parts }) => parts.some(({ resumed }) => resumed))).toBe(true);
     const lease = decodeLease(fs.readFileSync(path.join(to, '.lease')), to);
     expect(lease).toMatchObject({ head: before.at(-1).id, durationMs: 0 });
@@ -576,8 +633,9 @@ describe.each(RELEASES.slice(5))('formats since 0.5.0, written by %s', (release)
     await db.close();
     const after = await list();
     expect(after[before.length]).toMatchObject({ parentId: before.at(-1).id, leased: true });
-    // The old chain records no drops, so a new one follows.
-    expect(after.filter(({ kind }) => kind === 'full')).toMatchObject([before[0], { version: 9 }]);
+    // An early chain records no drops, so a new one follows.
+    const begun = isEarly(release) ? [{ version: 9 }] : [];
+    expect(after.filter(({ kind }) => kind === 'full')).toMatchObject([before[0], ...begun]);
     await expectThreeRuns(to);
   });
 
@@ -593,7 +651,9 @@ describe.each(RELEASES.slice(5))('formats since 0.5.0, written by %s', (release)
 
 test.each(RELEASES.slice(4))('the timelines of %s go on and restore', async (release) => {
   const to = unpack(release, 'timelines');
-  expect((await listBackups(machine(), to)).backups.map(({ version }) => version)).toContain(6);
+  expect((await listBackups(machine(), to)).backups.map(({ version }) => version)).toContain(
+    backupVersion(release, 6),
+  );
   const backup = { to, restoreIfMissing: true };
   const db = await open(path.join(work, 'lost'), { env: machine(), backup });
   await db.table('t').put('third', { 'f:q': 'x' }, { ts: 1 });

@@ -1,7 +1,7 @@
-// Writes unfinished and finished pushes and pulls with a built release, for
+// Writes unfinished and finished pushes and pulls with this checkout's build, for
 // test/process/migration/released_states.test.ts.
 //
-//   node test/release/write_migrations.mjs CHECKOUT test/release/migrations-VERSION.json.gz
+//   node test/release/write_migrations.mjs test/release/migrations-VERSION.json.gz
 //
 // The archive is gzipped JSON: each path maps to its bytes in base64, or to null for a folder.
 import fs from 'node:fs';
@@ -9,15 +9,12 @@ import { once } from 'node:events';
 import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import { builtModule } from './built_module.mjs';
+import { open, realEnv, startServer } from '../../dist/index.js';
+import { saveFollowing } from '../../dist/tools/migration/following.js';
+import { pullTables, pushStore } from '../../dist/tools/migration/index.js';
 
-const [checkout, archive] = process.argv.slice(2).map((given) => path.resolve(given));
-const load = (file) => import(pathToFileURL(builtModule(checkout, file)).href);
-const { open, realEnv, startServer } = await load('index.js');
-const { pullTables, pushStore } = await load('tools/migration/index.js');
-const { saveFollowing } = await load('tools/migration/following.js');
+const archive = process.argv[2];
 
 // A fixed date lets the test open the data before its history expires.
 const offsetMs = Date.UTC(2024, 0, 1) - Date.now();
