@@ -6,6 +6,7 @@ import { isBytes, shortLived } from '../../io/index.ts';
 import { compareBytes, equalBytes, toStringBinary } from '../cell/index.ts';
 import {
   IllegalArgumentException,
+  checkOptionNames,
   closest,
   requireObject,
   shown,
@@ -54,7 +55,7 @@ import {
 import type { ColumnTest } from './column_value_filters.ts';
 import type { Comparison } from './comparators.ts';
 import { noteDeadRowUse } from './dead_rows.ts';
-import { FILTER_SHAPES, FILTER_TYPES, FLAG_DEFAULTS } from './fields.ts';
+import { FILTER_MEMBERS, FILTER_TYPES, FLAG_DEFAULTS, RANGE_MEMBERS } from './fields.ts';
 import { BaseFilter } from './filter.ts';
 import { MustPassAllFilter, MustPassOneFilter } from './filter_list.ts';
 import { FuzzyRowFilter } from './fuzzy_row_filter.ts';
@@ -181,7 +182,10 @@ class Builder {
       case 'FirstKeyValueMatchingQualifiersFilter':
         return new FirstKeyValueMatchingQualifiersFilter(allBytes(spec.qualifiers, 'qualifier'));
       case 'PrefixFilter':
-        return new PrefixFilter(bytesOrNull(spec.prefix, 'prefix'), reversed);
+        return new PrefixFilter(
+          spec.prefix === null ? null : ownBytes(spec.prefix, 'prefix'),
+          reversed,
+        );
       case 'PageFilter':
         return new PageFilter(Number(atLeast0(spec.pageSize, 'pageSize')));
       case 'InclusiveStopFilter':
@@ -326,7 +330,8 @@ function requireSpec(spec: FilterSpec, depth: number): void {
     throw new IllegalArgumentException(`filters are nested deeper than ${DEPTH_MAX}`);
   }
   const type: unknown = typeof spec === 'object' && spec !== null ? spec.type : undefined;
-  if (typeof type === 'string' && (FILTER_SHAPES.has(type) || type === 'CustomFilter')) return;
+  const members = FILTER_MEMBERS.get(type);
+  if (members !== undefined) return checkOptionNames(spec, members, spec.type);
   const hint = typeof type === 'string' ? closest(type, FILTER_TYPES) : null;
   throw new IllegalArgumentException(
     `Unknown filter ${shown(type)}${hint === null ? '' : ` (did you mean '${hint}'?)`}`,
@@ -403,7 +408,7 @@ function rangeOf(range: RowRangeSpec): {
   stop: Uint8Array;
   stopInclusive: boolean;
 } {
-  requireObject(range, 'a range of a MultiRowRangeFilter');
+  checkOptionNames(range, RANGE_MEMBERS, 'a range of a MultiRowRangeFilter');
   return {
     start: bytesOrNull(range.start, 'start') ?? new Uint8Array(0),
     startInclusive: range.startInclusive ?? FLAG_DEFAULTS.startInclusive,

@@ -1,6 +1,7 @@
 /** Comparators from their specs. Everything throws IllegalArgumentException naming what is wrong. */
 import {
   IllegalArgumentException,
+  checkOptionNames,
   isCompareOperator,
   shown,
   toArgumentBytes,
@@ -29,6 +30,7 @@ import { codePointsOf } from './text.ts';
 
 /** java.util.regex.Pattern.DOTALL, HBase's default. */
 export const REGEX_FLAGS_DEFAULT = 32;
+const REGEX_MEMBERS = new Set(['type', 'pattern', 'flags', 'charset', 'engine']);
 /** Java refuses exponents of text beyond int32; nobody writes out more digits than this. */
 const DECIMAL_TEXT = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d{1,9}))?$/;
 const DECIMAL_DIGITS_MAX = 2000;
@@ -153,6 +155,7 @@ export function parseDecimal(value: Bytes): { unscaled: bigint; scale: number } 
 }
 
 function regexOf(spec: RegexSpec, meter: Meter): Comparator {
+  checkOptionNames(spec, REGEX_MEMBERS, spec.type);
   const { pattern, flags = REGEX_FLAGS_DEFAULT, charset = 'UTF-8' } = spec;
   if (typeof pattern !== 'string' || !Number.isInteger(flags)) {
     throw new IllegalArgumentException(

@@ -4,7 +4,7 @@
  * row, family, qualifier or value.
  */
 import { isBytes } from '../../io/index.ts';
-import { IllegalArgumentException, shown } from '../model/index.ts';
+import { IllegalArgumentException, requireObject, shown } from '../model/index.ts';
 import type {
   Bytes,
   BitOperator,
@@ -26,6 +26,15 @@ import type {
   SingleColumnValueFilterSpec,
   Timestamp,
 } from '../model/index.ts';
+
+/** Throws IllegalArgumentException for a flag in the place of the options, which a spread would drop. */
+function withOptions<const Spec extends { type: string }, Options>(
+  spec: Spec,
+  options: Options,
+): Spec & Options {
+  requireObject(options, `Options of ${spec.type}`);
+  return { ...spec, ...options };
+}
 
 /** Returns a comparator that compares the stored bytes with `value` in unsigned byte order. */
 export function binaryComparator(value: Bytes): ComparatorSpec {
@@ -76,7 +85,7 @@ export function regexStringComparator(
   pattern: string,
   options: Omit<RegexSpec, 'type' | 'pattern'> = {},
 ): ComparatorSpec {
-  return { type: 'RegexStringComparator', pattern, ...options };
+  return withOptions({ type: 'RegexStringComparator', pattern }, options);
 }
 
 /** Returns a comparator that counts stored text as equal if it contains `value`, ignoring case. */
@@ -135,7 +144,7 @@ export function dependentColumnFilter(
   column: ColumnName | `${string}:${string}`,
   options: Omit<DependentColumnFilterSpec, 'type' | 'family' | 'qualifier'> = {},
 ): DependentColumnFilterSpec {
-  return { type: 'DependentColumnFilter', ...columnOf(column), ...options };
+  return withOptions({ type: 'DependentColumnFilter', ...columnOf(column) }, options);
 }
 
 /** The options of {@link singleColumnValueFilter}. */
@@ -157,7 +166,10 @@ export function singleColumnValueFilter(
   options: SingleColumnOptions = {},
 ): SingleColumnValueFilterSpec {
   const comparator = comparatorFor(value);
-  return { type: 'SingleColumnValueFilter', ...columnOf(column), operator, comparator, ...options };
+  return withOptions(
+    { type: 'SingleColumnValueFilter', ...columnOf(column), operator, comparator },
+    options,
+  );
 }
 
 /** Returns a {@link singleColumnValueFilter} that leaves the tested column out of the result. */
@@ -260,7 +272,7 @@ export function timestampsFilter(
   timestamps: readonly Exclude<Timestamp, Date>[],
   options: { readonly canHint?: boolean } = {},
 ): FilterSpec {
-  return { type: 'TimestampsFilter', timestamps, ...options };
+  return withOptions({ type: 'TimestampsFilter', timestamps }, options);
 }
 
 /** Returns a filter that passes the first cell of each row. */
@@ -278,7 +290,7 @@ export function firstKeyValueMatchingQualifiersFilter(...qualifiers: Bytes[]): F
  * replaces the value by its length as a 4-byte integer.
  */
 export function keyOnlyFilter(options: { readonly lenAsVal?: boolean } = {}): FilterSpec {
-  return { type: 'KeyOnlyFilter', ...options };
+  return withOptions({ type: 'KeyOnlyFilter' }, options);
 }
 
 /** Returns a filter that drops a whole row if `filter` drops any of its cells. */

@@ -191,3 +191,16 @@ export const FILTER_SHAPES: ReadonlyMap<string, FilterShape> = new Map(Object.en
 
 /** The filters that specs name: HBase's, and CustomFilter. */
 export const FILTER_TYPES: readonly string[] = [...FILTER_SHAPES.keys(), 'CustomFilter'];
+
+const namesOf = (fields: readonly FilterField[]): string[] => fields.map(({ name }) => name);
+
+/** The members that a spec of each type may have. */
+export const FILTER_MEMBERS: ReadonlyMap<unknown, ReadonlySet<string>> = new Map([
+  ...[...FILTER_SHAPES].map(
+    ([type, { fields }]) => [type, new Set(['type', ...namesOf(fields)])] as const,
+  ),
+  ['CustomFilter', new Set(['type', 'make'])],
+]);
+
+/** The members that a range of a MultiRowRangeFilter may have. */
+export const RANGE_MEMBERS: ReadonlySet<string> = new Set(namesOf(ROW_RANGE));

@@ -1,6 +1,18 @@
 /** What is no filter is refused by a typed error that says what is wrong, whatever a caller without types passes. */
 import { expect, test } from 'vitest';
-import { filterMaker } from '../../../../src/base/filter/index.ts';
+import {
+  columnRangeFilter,
+  dependentColumnFilter,
+  filterMaker,
+  keyOnlyFilter,
+  multiRowRangeFilter,
+  prefixFilter,
+  regexStringComparator,
+  rowFilter,
+  singleColumnValueFilter,
+  skipFilter,
+  timestampsFilter,
+} from '../../../../src/base/filter/index.ts';
 import { IllegalArgumentException } from '../../../../src/base/model/index.ts';
 import type { FilterInput } from '../../../../src/base/model/index.ts';
 
@@ -51,6 +63,15 @@ const malformed: readonly (readonly [string, unknown, string])[] = [
   ['a function that makes none', () => 1, 'must make one'],
   ['a function that makes nothing', () => undefined, 'must make one'],
   ['a custom filter without make', { type: 'CustomFilter' }, 'make of a CustomFilter'],
+  [
+    'a misspelt option',
+    singleColumnValueFilter('d:c', 'EQUAL', 'x', { filterIfMising: true }),
+    "did you mean 'filterIfMissing'",
+  ],
+  ['a bound of another name', multiRowRangeFilter([{ start: 'a', end: 'b' }]), "'end' of a range"],
+  ['columns between rows', skipFilter(columnRangeFilter({ start: 'a' })), "'start' of ColumnRange"],
+  ['flags of another name', rowFilter('EQUAL', regexStringComparator('a', { i: true })), "'i'"],
+  ['an unset prefix', prefixFilter(undefined), 'prefix'],
   ['a number', 5, 'must be a filter'],
   ['nothing', null, 'must be a filter'],
 ];
@@ -59,4 +80,14 @@ test.each(malformed)('%s', (_name, input, text) => {
   const make = (): unknown => filterMaker(input as FilterInput)(CONTEXT);
   expect(make).toThrow(IllegalArgumentException);
   expect(make).toThrow(text);
+});
+
+test.each([
+  () => keyOnlyFilter(true),
+  () => dependentColumnFilter('d:c', true),
+  () => singleColumnValueFilter('d:c', 'EQUAL', 'x', true),
+  () => timestampsFilter([1], true),
+  () => regexStringComparator('a', 2),
+])("an option in the place that it has in Java's constructor is refused: %s", (build) => {
+  expect(build).toThrow('must be an object');
 });
