@@ -1,11 +1,12 @@
 /** The indexes that 0.9.0 built (write_indexes.mjs), which lack the records without a later field. */
 import { expect, test, vi } from 'vitest';
-import { codecs, declareTable, openReadOnly, restoreBackup } from '../../src/index.ts';
+import { codecs, declareTable, open, openReadOnly, restoreBackup } from '../../src/index.ts';
 import { incompleteIndexesOf, readIndexes } from '../../src/base/model/index.ts';
 import { UntypedIndex, verifyIndex } from '../../src/records/index.ts';
 import { showIndex } from '../../src/cli/results/typed_description.ts';
 import { openStore } from '../../src/embedded/open.ts';
 import type { TestMachine } from '../../src/testing/index.ts';
+import { CliHarness, words } from '../support/cli.ts';
 import { unpackIndexes as unpack } from '../support/old_indexes.ts';
 
 const fields = { owner: codecs.text, n: codecs.int };
@@ -126,6 +127,24 @@ test('pages lead past records that are too large for an entry, also once they ar
   const { records, previous } = await index.page({ cursor: next });
   expect(records).toMatchObject([{ row: 'last' }]);
   expect((await index.page({ cursor: previous })).records).toMatchObject([{ row: 'first' }]);
+});
+
+test('a verification reports the records that are too large for an entry', async () => {
+  const machine = await unpack();
+  {
+    await using db = await openIdle(machine);
+    expect(await verifyIndex(db, 'large', 'byOwner')).toEqual({
+      records: 4,
+      missing: 2,
+      stale: 0,
+      refusal: expect.stringMatching(/record 'big1' .* too many/),
+    });
+  }
+  const cli = Object.assign(new CliHarness(open), { env: machine.env });
+  expect(await cli.run(words('index large --verify --data /store'))).toMatchObject({
+    status: 1,
+    stdout: expect.stringMatching(/2 missing .* 'big1' .* Correct such records, and run --rebuild/),
+  });
 });
 
 async function restoreSnapshot(db) {

@@ -8,6 +8,7 @@ import type {
   Result,
   SteadyReads,
 } from '../../base/model/index.ts';
+import { toError } from '../../io/index.ts';
 import type { OnProgress } from './index_admin.ts';
 import { openReads } from './index_view.ts';
 import { KnownIndexes } from './known_indexes.ts';
@@ -21,6 +22,8 @@ interface IndexReport {
   readonly missing: number;
   /** The entries that no record needs. Reads ignore them. */
   readonly stale: number;
+  /** Why the first record that does not fit the index has no entry. All such are `missing`. */
+  readonly refusal?: string;
 }
 
 /** Compares an index with its records, at one read point if the store has one. */
@@ -40,9 +43,19 @@ export async function verifyIndex(
   const reads = await openReads(ownTable(db, table) as OwnTable, undefined);
   try {
     let [records, entered, missing, found] = [0, 0, 0, 0];
+    let refusal: string | undefined;
     const columns = entries.columns.map((column) => column.name);
     for await (const page of pagesOf(reads, { columns })) {
-      const whole = page.filter((record) => entries.rowOfRecord(record) !== null);
+      const whole = page.filter((record) => {
+        try {
+          return entries.rowOfRecord(record) !== null;
+        } catch (error) {
+          refusal ??= toError(error).message;
+          records++;
+          missing++;
+          return false;
+        }
+      });
       let lacking = await withoutEntry(reads, entries, whole);
       // On Apache HBase, a writer may have moved an entry since the scan.
       if (lacking.length > 0) {
@@ -69,7 +82,8 @@ export async function verifyIndex(
       for (const entry of page) found += entry.size;
       found -= await countSpares(reads, entries, page);
     }
-    return { records, missing, stale: Math.max(0, found - entered) };
+    const report = { records, missing, stale: Math.max(0, found - entered) };
+    return refusal === undefined ? report : { ...report, refusal };
   } finally {
     reads.release();
   }
@@ -87,17 +101,23 @@ async function countSpares(
     candidates.map(({ firstValue }) => firstValue),
     { columns: entries.columns.map(({ name }) => name) },
   );
-  return candidates.filter(({ row }, i) => records[i] && entries.isSpareOf(row, records[i])).length;
+  return candidates.filter(({ row }, i) => {
+    const record = records[i];
+    return record && entryRowOf(entries, record) !== null && entries.isSpareOf(row, record);
+  }).length;
 }
+
+const entryRowOf = (entries: IndexEntries, record: Result): Uint8Array | null =>
+  entries.storedRowOf(entries.valuesOf(record), record.row);
 
 async function withoutEntry(
   reads: SteadyReads,
   entries: IndexEntries,
   all: readonly Result[],
 ): Promise<Result[]> {
-  const records = all.filter((record) => entries.rowOfRecord(record) !== null);
+  const records = all.filter((record) => entryRowOf(entries, record) !== null);
   const found = await reads.getMany(
-    records.map((record) => entries.rowOfRecord(record)!),
+    records.map((record) => entryRowOf(entries, record)!),
     entries.read,
   );
   return records.filter(

@@ -101,11 +101,12 @@ async function verify({ context, store, printer, table, indexes }: IndexRun): Pr
     return all;
   });
   if (reports === null) return;
-  const lines = reports.map(
-    ({ name, records, missing, stale }) =>
-      `${name}: ${records} record(s), ${missing} missing and ${stale} stale entries` +
-      (missing > 0 ? '. Reads miss records until you run --rebuild' : ''),
-  );
+  const lines = reports.map(({ name, records, missing, stale, refusal }) => {
+    const counts = `${name}: ${records} record(s), ${missing} missing and ${stale} stale entries`;
+    if (refusal !== undefined)
+      return `${counts}. ${refusal}. Correct such records, and run --rebuild`;
+    return missing > 0 ? `${counts}. Reads miss records until you run --rebuild` : counts;
+  });
   printer.either({ table, indexes: reports }, lines);
   if (reports.some(({ missing }) => missing > 0)) context.exitStatus = EXIT_FAILED;
 }
