@@ -4,6 +4,7 @@
  * timeout, is heuristically completed: `recover` lists it until `forget`.
  */
 import { CorruptionException, IoException, StoreException, isError } from '../../io/index.ts';
+import { LogFailedException, StoreClosedException } from '../../base/model/index.ts';
 import { TransactionException, XaException } from '../../base/model/index.ts';
 import type {
   LoadOperation,
@@ -161,7 +162,9 @@ export function xaExceptionOf(error: unknown, kind: VerbKind = 'other'): XaExcep
 function codeOf(error: unknown, kind: VerbKind): XaCode {
   if (!(error instanceof TransactionException)) {
     if (!(error instanceof StoreException)) return 'XAER_RMERR';
-    if (error.retryable) return 'XAER_RMFAIL';
+    // A coordinator repeats its decision after XAER_RMFAIL, and so finds the reopened store.
+    const isDown = error instanceof StoreClosedException || error instanceof LogFailedException;
+    if (error.retryable || isDown) return 'XAER_RMFAIL';
     const isOfDisk = error instanceof IoException || error instanceof CorruptionException;
     return isOfDisk ? 'XAER_RMERR' : 'XAER_INVAL';
   }
