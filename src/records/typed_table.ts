@@ -43,6 +43,7 @@ import { exactly } from '../base/mutation/index.ts';
 import { naming, namingAsync, namingTable } from '../base/model/table_errors.ts';
 import { BackendTable, checkDelete, checkSelectorsIn, isBareTarget } from '../base/calls/index.ts';
 import { operationsOf, requireOperations, toRequest, withSummary } from '../base/calls/index.ts';
+import { writeQueueOf } from '../base/calls/index.ts';
 import type { GuardedWrite, OwnTable } from '../base/calls/index.ts';
 import { namingOperation } from '../base/calls/watched_promise.ts';
 import { besideOf, requireBackend, toOwnTable } from './own_table.ts';
@@ -130,9 +131,8 @@ export function tableView(raw: Table, records: Records): TableMethods {
 /** Returns the writes of one record. Those with a fast path are not async, which would cost further promises. */
 function rowWriter(table: OwnTable, records: Records): Pick<TableMethods, WriteName> {
   const { schema, reads, writes } = records;
-  const isPlain = records.expiry === null && records.omitted === null;
-  const { backend } = table;
-  const changes = isPlain && backend.tryRecord !== undefined ? changesOf(records) : null;
+  const tryRecord = tryRecordOf(table, records);
+  const changes = tryRecord && changesOf(records);
   const rowOf = rowToWrite.bind(null, table, schema);
   const writable = (options?: MutationOptions): Table =>
     writableTable(table, records, options?.ttl !== undefined);
@@ -147,7 +147,7 @@ function rowWriter(table: OwnTable, records: Records): Pick<TableMethods, WriteN
         if (options !== undefined) checkTypedTs(table, options);
         const record = writes.ranked(values);
         const commit =
-          record && isPlain && options === undefined ? backend.tryRecord?.(key, record) : null;
+          record && changes && options === undefined ? tryRecord(key, record, changes.put) : null;
         if (commit) return commit;
         return whenNamed(
           target.put(key, record?.toValues() ?? writes.putting(values), writes.options(options)),
@@ -160,7 +160,7 @@ function rowWriter(table: OwnTable, records: Records): Pick<TableMethods, WriteN
       try {
         const row = rowOf('update', given);
         const record = changes && options === undefined ? writes.rankedUpdate(values) : null;
-        const commit = record && backend.tryRecord!(row, record, changes!.update);
+        const commit = record && tryRecord!(row, record, changes!.update);
         if (commit) return commit;
         // The encoded values are passed on, so that a program's codec runs once.
         const action = record
@@ -174,8 +174,9 @@ function rowWriter(table: OwnTable, records: Records): Pick<TableMethods, WriteN
     replace(given, values, options) {
       try {
         const [target, row] = [writable(), rowOf('replace', given)];
-        const record = changes && options === undefined ? writes.rankedReplace(values) : null;
-        const commit = record && backend.tryRecord!(row, record, changes!.replace);
+        const record =
+          changes?.replace && options === undefined ? writes.rankedReplace(values) : null;
+        const commit = record && tryRecord!(row, record, changes!.replace);
         if (commit) return commit;
         const cells = record?.toValues() ?? writes.replacing(values);
         return whenNamed(target.replace(row, cells, writes.replaceOptions(options)));
@@ -220,11 +221,29 @@ async function changeRecord(
 
 const tsoOf = ({ tso }: CheckAndMutateResult): bigint => tso!;
 
-const changesOf = ({ kind }: Records): Record<'update' | 'replace', RecordChange> | null =>
-  kind && {
-    update: { method: 'checkAndMutate', spec: kind.test.spec, keeps: kind.test.keeps },
-    replace: { method: 'replace', spec: kind.spec, keeps: null },
-  };
+/** Returns the backend's `tryRecord`; null if it has none, or if the records expire as a whole. */
+function tryRecordOf(
+  { backend }: OwnTable,
+  { expiry, omitted, indexes }: Records,
+): NonNullable<OwnTable['backend']['tryRecord']> | null {
+  if (expiry !== null || backend.tryRecord === undefined) return null;
+  // The slow writes of `withoutCreation` wait in this queue, and a fast one must not pass them.
+  const queue = omitted === null ? null : writeQueueOf(indexes!.db);
+  return (row, record, change) =>
+    queue === null || queue.size === 0 ? backend.tryRecord!(row, record, change) : null;
+}
+
+/** Returns the third argument of `tryRecord` for each write. A replace that lacks one is slow. */
+function changesOf({
+  writeKind: kind,
+  omitted,
+}: Records): Partial<Record<WriteName, RecordChange>> | null {
+  if (kind === null) return null;
+  const { spec, keeps } = kind.test;
+  const update: RecordChange = { method: 'checkAndMutate', spec, keeps };
+  if (omitted !== null) return { put: update, update };
+  return { update, replace: { method: 'replace', spec: kind.spec, keeps: null } };
+}
 
 function sendBatch(
   table: OwnTable,

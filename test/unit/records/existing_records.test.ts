@@ -1,5 +1,5 @@
 /** A declaration that leaves out an always required field changes records, and creates none. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { codecs, declareTable, required } from '../../../src/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
 import { WAYS, reach } from '../../support/ways.ts';
@@ -57,6 +57,19 @@ test.each(KINDS)('on %s with %o, each write needs its record', async (way, more)
     expect(await program.index('byNote').count()).toBe(
       await program.count({ where: { note: 'n' } }),
     );
+});
+
+test('a put or update commits at once, unless an earlier write is queued', async () => {
+  const db = await reach('open');
+  const program = await declareTable(db, { name: 'users', fields: PROGRAM });
+  const script = await declareTable(db, { name: 'users', fields: SCRIPT });
+  await program.put('ada', { email: 'a@x' });
+  const commit = vi.spyOn(db.engine.queue, 'commit');
+  const atOnce = [script.put('ada', { hits: 1n }), script.update('ada', { hits: 2n })];
+  expect(commit).toHaveBeenCalledTimes(2);
+  await Promise.all(atOnce);
+  await Promise.all([script.replace('ada', { note: 'old' }), script.put('ada', { note: 'new' })]);
+  expect(await program.get('ada')).toEqual({ email: 'a@x', note: 'new' });
 });
 
 test("a write finds its record by the table's required fields, not by its own", async () => {
