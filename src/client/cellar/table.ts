@@ -121,12 +121,7 @@ export class CellarTable implements TableBackend {
       const { mutations } = operation;
       if (mayHidePut(mutations) || hasDelta(mutations)) return null;
     }
-    // `Table` names the method in an operation's first member, and lists the arguments in order.
-    return this.#invoker.write(
-      this.#target,
-      Object.keys(operation)[0]!,
-      ...Object.values<unknown>(operation as never),
-    );
+    return this.#invoker.write(this.#target, ...toCall(operation));
   }
 
   tryMutateRows(list: readonly Mutation[]): Promise<bigint> | null {
@@ -203,3 +198,13 @@ const isSimple = (one: unknown): boolean =>
   typeof one === 'object' &&
   one !== null &&
   !('get' in one || 'checkAndMutate' in one || 'mutateRow' in one);
+
+/** Returns the method of `Table` that makes a write, and its arguments. */
+function toCall(one: Exclude<WriteOperation, { checkAndMutate: unknown }>): [string, ...unknown[]] {
+  if ('put' in one) return ['put', one.put, one.values, one.options];
+  if ('replace' in one) return ['replace', one.replace, one.values, one.options];
+  if ('delete' in one) return ['delete', one.delete, one.spec];
+  if ('increment' in one) return ['increment', one.increment, one.amounts, one.options];
+  if ('append' in one) return ['append', one.append, one.values, one.options];
+  return ['mutateRow', one.mutateRow, one.mutations];
+}
