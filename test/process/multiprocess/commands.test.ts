@@ -294,7 +294,7 @@ function copyPackage(cwd: string): string {
   return `${cwd}/package`;
 }
 
-test('a job does not begin again beside a holder that fails it and stays', async () => {
+test('a job beside a holder whose package was removed says to restart that holder', async () => {
   const cwd = scratchFolder();
   const root = copyPackage(cwd);
   await startProgram(cwd, `openShared('db')`, {}, root);
@@ -306,7 +306,7 @@ test('a job does not begin again beside a holder that fails it and stays', async
 });
 
 test.skipIf(process.platform === 'win32')(
-  'a job whose holder hangs under it says that the folder is still held',
+  'a job does not begin again beside a holder that hangs under it and stays',
   async () => {
     const cwd = scratchFolder();
     const program = await startProgram(cwd, `openShared('db')`);
@@ -316,6 +316,7 @@ test.skipIf(process.platform === 'win32')(
     const job = startCommand(cwd, 'backup create b --bandwidth 1K --timeout 5s --data db');
     await vi.waitUntil(() => existsSync(`${cwd}/b`) || job.child.exitCode !== null, PATIENT);
     program.child.kill('SIGSTOP');
+    // A second attempt would end with another message, as it waits for the holder.
     expect(await job.ended).toMatchObject({
       status: 1,
       stderr: expect.stringContaining('That process still holds the folder'),
