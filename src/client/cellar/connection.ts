@@ -18,7 +18,12 @@ import {
 import type { RecordCommit, WatchedRows } from '../../records/index.ts';
 import { withOption } from '../../base/model/argument_copy.ts';
 import type { Change, ChangesOptions } from '../../base/model/change.ts';
-import { DoNotRetryIOException, refuseOptions, type Mistakes } from '../../base/model/index.ts';
+import {
+  DoNotRetryIOException,
+  refuseOptions,
+  setMistakes,
+  type Mistakes,
+} from '../../base/model/index.ts';
 import type {
   Admin,
   Connection,
@@ -180,14 +185,14 @@ export class ExtensionConnection {
   readonly transactions: ReadableTransactions;
   readonly backups: ServerConnection['backups'];
   /** @internal */
-  readonly mistakes: Mistakes;
+  declare readonly mistakes: Mistakes;
   readonly #invoker: Invoker;
   readonly #transactor: RemoteTransactor;
 
   constructor(invoker: Invoker, serverId: string, original?: ExtensionConnection) {
     this.#transactor = original === undefined ? new RemoteTransactor() : original.#transactor;
     this.#invoker = invoker;
-    this.mistakes = invoker.session.settings.mistakes;
+    setMistakes(this, invoker.session.settings.mistakes);
     this.backups = serverBackups(invoker);
     const admin: Admin = {
       ...invoker.proxy<Omit<Admin, 'maintain'>>(ADMIN, ADMIN_METHODS),

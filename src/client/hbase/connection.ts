@@ -8,7 +8,12 @@ import {
   withSummary,
 } from '../../base/calls/index.ts';
 import { NO_BYTES } from '../../base/cell/index.ts';
-import { canonicalTableName, refuseOptions, type Mistakes } from '../../base/model/index.ts';
+import {
+  canonicalTableName,
+  refuseOptions,
+  setMistakes,
+  type Mistakes,
+} from '../../base/model/index.ts';
 import type {
   PortableAdmin,
   PortableConnection,
@@ -100,7 +105,7 @@ export class HBaseConnection implements ClusterConnection {
   /** @internal */
   readonly peers: ReplicationPeers;
   /** @internal */
-  readonly mistakes: Mistakes;
+  declare readonly mistakes: Mistakes;
   readonly #cluster: Cluster;
   readonly #limits: Limits;
 
@@ -125,7 +130,7 @@ export class HBaseConnection implements ClusterConnection {
   constructor(cluster: Cluster, limits: Limits) {
     this.#cluster = cluster;
     this.#limits = limits;
-    this.mistakes = cluster.session.settings.mistakes;
+    setMistakes(this, cluster.session.settings.mistakes);
     this.admin = checkedView(new HBaseAdmin(cluster, limits), ADMIN_CHECKS, this);
     this.peers = new ReplicationPeers(cluster, limits);
   }

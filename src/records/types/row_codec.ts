@@ -179,8 +179,9 @@ export function decodeCell<T>(
   try {
     return codec.decode(bytes);
   } catch (cause) {
+    const reason = cause instanceof RangeError ? cause.message : String(cause);
     // The key of a map may have control characters, and JSON's errors quote the stored text.
-    const text = `Cannot decode ${what} of row ${shownRecord(table, result.row)}: ${String(cause)}`;
+    const text = `Cannot decode ${what} of row ${shownRecord(table, result.row)}: ${reason}`;
     throw new RangeError(escapeControls(text), { cause });
   }
 }

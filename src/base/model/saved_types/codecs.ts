@@ -24,6 +24,8 @@ const view = (bytes: Uint8Array): Buffer =>
 function refuse(value: unknown, type: string): never {
   let remedy = '';
   if (type === 'long' && typeof value === 'number') remedy = ': give a bigint, such as 5n';
+  if (type === 'long' && typeof value === 'bigint')
+    remedy = `, whose range is ${-(2n ** 63n)} to ${2n ** 63n - 1n}`;
   if (type === 'int' && Number.isInteger(value)) {
     remedy = `, whose range is ${-(2 ** 31)} to ${2 ** 31 - 1}: use the type long`;
   }

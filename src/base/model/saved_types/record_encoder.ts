@@ -148,6 +148,7 @@ export function encodeWithCodec(
     // The codec may reuse its buffer for the next column or row, before the table has copied it.
     return bytes === encoded ? Buffer.from(bytes) : bytes;
   } catch (cause) {
-    throw new IllegalArgumentException(`Cannot encode column ${name}: ${String(cause)}`, { cause });
+    const reason = cause instanceof IllegalArgumentException ? cause.message : String(cause);
+    throw new IllegalArgumentException(`Cannot encode column ${name}: ${reason}`, { cause });
   }
 }

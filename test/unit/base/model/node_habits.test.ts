@@ -9,6 +9,7 @@ import {
   typedTable,
   type ScanOptions,
 } from '../../../../src/index.ts';
+import { WAYS, reach } from '../../../support/ways.ts';
 
 const db = await open();
 afterAll(() => db.close());
@@ -98,6 +99,47 @@ test("a typed table stores the forms of HBase's Bytes, and infers its rows", asy
   await expect(people.get('r')).rejects.toThrow(
     /f:b of row 'r' of table t.*1 bytes, but type int has 4/,
   );
+});
+
+test('a bigint that does not fit a long is refused with the range', () => {
+  expect(() => codecs.long.encode(2n ** 63n)).toThrow(
+    'is not of type long, whose range is -9223372036854775808 to 9223372036854775807',
+  );
+});
+
+test("a codec's error is quoted with its class only if that differs", async () => {
+  const db = await reach('open');
+  const fail = (): never => {
+    throw new TypeError('no');
+  };
+  const table = typedTable(db.table('t'), {
+    'f:int': codecs.int,
+    'f:own': { encode: fail, decode: fail },
+  });
+  await expect(table.put('codec', { 'f:int': 0.5 })).rejects.toThrow('f:int: 0.5 is not');
+  await expect(table.put('codec', { 'f:own': 1 })).rejects.toThrow('f:own: TypeError: no');
+  await db.table('t').put('codec', { 'f:int': 'x' });
+  await expect(table.get('codec')).rejects.toThrow('table t: the value has 1 bytes');
+});
+
+test('a transaction with one attempt has conflicted once', async () => {
+  const table = (await reach('open')).table('t');
+  const [read, written] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const work = async (tx) => {
+    await tx.get('once');
+    read.resolve();
+    await written.promise;
+    tx.delete('once');
+  };
+  const losing = table.transact('once', work, { attemptsMax: 1 });
+  await read.promise;
+  await table.delete('once');
+  written.resolve();
+  await expect(losing).rejects.toThrow('conflicted with another commit: shorten');
+});
+
+test.each([...WAYS, 'native'] as const)('on %s, no key shows the reporter', async (way) => {
+  expect(Object.keys(await reach(way))).not.toContain('mistakes');
 });
 
 test('an integer that does not fit an int is refused with the range and the remedy', () => {
