@@ -332,8 +332,9 @@ async function captureTables(): Promise<OfferedTables> {
     const edits = new Packer().encode([put('table', table), ...regions].map(packEdit));
     return { id: table.id, name: table.name, edits };
   });
+  const { describedTso } = store.engine.catalog.get('fx');
   await store.close();
-  return { edition: { series: 1, installs: 0 }, tables, droppedIds: [], describedTso: 0n };
+  return { edition: { series: 1, installs: 0 }, tables, droppedIds: [], describedTso };
 }
 
 /** An input is a holder's head without its checksum, and then the records of the last WAL segment. */
