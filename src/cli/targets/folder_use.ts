@@ -143,7 +143,7 @@ export class FolderUse {
         return;
       await env.timers.sleep(POLL_MS);
     }
-    error.message += `. That process still holds the folder: if a deploy has replaced its package, restart it`;
+    error.message += `. That process still holds the folder, but has stopped serving it: resume it if it is paused, or else restart it`;
     throw error;
   }
 
