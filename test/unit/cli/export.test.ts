@@ -87,6 +87,36 @@ test('import and verify name the other stores of a folder, and only those', asyn
   }
 });
 
+test.each([
+  ['drop notes --force', 1, /notes is no longer exported.*--tables/],
+  ['alter notes f TTL=3600', 1, /notes differs from the export's \(TTL of family f\)/],
+  ['alter notes f VERSIONS=3', 0, /notes differs from the export's \(versions/],
+])('after %s, --replace imports all and ends with %i', async (change, status, warning) => {
+  const run = await shop();
+  const night = () => run('export --all out --incremental-or-full');
+  const load = (flags = '') => run(`import out --create --data copy --replace${flags}`);
+  await night();
+  await load();
+  for (const line of [change, 'put orders [zeta,2] item tea'])
+    expect(await run(line)).toMatchObject({ status: 0 });
+  await night();
+  for (let nights = 0; nights < 2; nights++)
+    expect(await load()).toMatchObject({ status, stderr: expect.stringMatching(warning) });
+  expect((await run('count orders --data copy')).stdout).toBe('4 row(s)\n');
+  expect(await load(' --tables orders')).toMatchObject({ status: 0, stderr: '' });
+  expect((await run('import out --data copy')).status).toBe(0);
+  await run(`${change} --data copy`);
+  expect(await load()).toMatchObject({ status: 0, stderr: '' });
+});
+
+test('--replace also ends with 1 for the TTL of a single full export', async () => {
+  const run = await shop();
+  await run('export notes out');
+  await run('create notes f TTL=3600 --data copy');
+  expect(await run('import out --data copy')).toMatchObject({ status: 0, stderr: '' });
+  expect((await run('import out --replace --data copy')).status).toBe(1);
+});
+
 test('a new chain is refused with status 1, and --replace takes it', async () => {
   const run = await shop();
   for (const month of ['may', 'june']) await run(`export --all ${month} --incremental-or-full`);

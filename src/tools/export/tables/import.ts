@@ -27,7 +27,7 @@ import { advancePosition, describeGap, readPosition } from './import_position.ts
 import { chainsOf, chooseTables, createTable, describeGaps } from './import_targets.ts';
 import { exportedOf, missingTables, specOf } from './import_targets.ts';
 import type { Chosen } from './import_targets.ts';
-import { describeSchemaDrift } from './schema_drift.ts';
+import { findSchemaDrift } from './schema_drift.ts';
 import { entryFault } from '../../common/checked_file.ts';
 import { sideBySide, Work } from '../../common/index.ts';
 import { checkExportPart } from '../formats/export_part.ts';
@@ -89,7 +89,7 @@ export async function importTables(
   if (!(store instanceof EmbeddedConnection) || options.tables !== undefined) return results;
   for (const [table, warning] of describeDropped(store.engine, sources)) {
     if (results.some((one) => one.table === table)) continue;
-    results.push({ table, ...NOTHING, warnings: [warning] });
+    results.push({ table, ...NOTHING, diverged: true, warnings: [warning] });
   }
   return results;
 }
@@ -215,7 +215,8 @@ async function explainRefusal(
   const texts = new Set<string>();
   for (const chain of chainsOf(chosen)) {
     const isCreated = missing.has(chain[0]!.target);
-    for (const text of await describeChain(context, chain, warnings, isCreated)) texts.add(text);
+    const found = await describeChain(context, chain, warnings, isCreated);
+    for (const text of found.texts) texts.add(text);
   }
   if (texts.size === 0) return cause;
   const remedy = `First see to these warnings, which may name the cause: ${[...texts].join('. ')}`;
@@ -284,16 +285,20 @@ async function finishTables(
   });
   const results: ImportedTable[] = [];
   for (const { chain, target, counts } of chains) {
-    const all = [
-      ...chain.flatMap((one) => gaps.get(one) ?? []),
-      ...(await describeChain(context, chain, warnings, missing.has(target))),
-    ];
+    const { texts, hasOtherTtl } = await describeChain(
+      context,
+      chain,
+      warnings,
+      missing.has(target),
+    );
+    const all = [...chain.flatMap((one) => gaps.get(one) ?? []), ...texts];
     const late = indexes.get(target);
     const builtIndexes = [...(context.built.get(target) ?? []), ...(late?.builtIndexes ?? [])];
     const built = { ...late, ...(builtIndexes.length > 0 && { builtIndexes }) };
     results.push({
       table: target,
       ...(replaced.includes(target) && { emptied: true }),
+      ...(hasOtherTtl && { diverged: true }),
       ...counts,
       ...built,
       ...(all.length > 0 && { warnings: all }),
@@ -308,17 +313,19 @@ async function describeChain(
   chain: readonly Chosen[],
   checked: ReadonlyMap<ImportSource, readonly string[]>,
   isCreated: boolean,
-): Promise<string[]> {
+): Promise<{ texts: string[]; hasOtherTtl: boolean }> {
   const unfinished = chain[0]!.source.series?.skipped;
   const last = [...checked.keys()].at(-1)!;
-  return [
+  const drift = isCreated ? null : await findSchemaDrift(store, chain.at(-1)!, options);
+  const texts = [
     unfinished && `${unfinished} is left out, because that export is running or was killed`,
     ...chain.flatMap((one, i) => [
       ...checked.get(one.source)!,
       ...describeGaps(one, last, i === 0),
     ]),
-    isCreated ? null : await describeSchemaDrift(store, chain.at(-1)!, options),
+    drift?.warning,
   ].filter((text) => typeof text === 'string');
+  return { texts, hasOtherTtl: drift?.isOfTtl === true };
 }
 
 /** Creates the missing tables, once every target has passed its checks. */

@@ -161,7 +161,7 @@ export function describeDropped(
     if (tablesKnownTo(last.manifest!).includes(name)) continue;
     warnings.set(
       target,
-      `${last.dir}: table ${name} is no longer exported: if it was dropped, drop its copy ${target} too`,
+      `${last.dir}: table ${name} is no longer exported: if it was dropped, drop its copy ${target} too. To keep that, name the other tables in --tables`,
     );
   }
   return warnings;

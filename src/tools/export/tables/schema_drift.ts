@@ -1,11 +1,15 @@
-/** Compares the schema of an incremental export, or of one in a series, with the table that it is imported into. */
+/**
+ * Compares an export's schema with the table that it is imported into, if that table is a copy: the
+ * export is incremental or of a series, or the import has `replace`.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { familySettings, isOnHBase, readIndexes } from '../../../base/model/index.ts';
 import { readSavedTypes, withCurrentTypes } from '../../../base/model/index.ts';
 import type { PortableConnection, TableSchema } from '../../../base/model/index.ts';
 import { withoutFaults } from '../../../core/engine/index.ts';
 import { exportedOf } from './import_targets.ts';
-import type { Chosen, TargetOptions } from './import_targets.ts';
+import type { Chosen } from './import_targets.ts';
+import type { ImportOptions } from './table_import.ts';
 
 /** Returns the parts of a schema that decide what a read returns, by the names that a warning uses. */
 function aspectsOf(schema: TableSchema): Map<string, unknown> {
@@ -24,15 +28,21 @@ function aspectsOf(schema: TableSchema): Map<string, unknown> {
   return aspects;
 }
 
-/** Returns a warning if the schema of such an export differs from the target's, or null. */
-export async function describeSchemaDrift(
+interface SchemaDrift {
+  readonly warning: string;
+  /** A TTL differs, so the table keeps other rows than its source. */
+  readonly isOfTtl: boolean;
+}
+
+/** Returns null unless the schema of such an export differs from the target's. */
+export async function findSchemaDrift(
   store: PortableConnection,
   one: Chosen,
-  { renameFamilies = {} }: TargetOptions,
-): Promise<string | null> {
+  { renameFamilies = {}, replace = false }: ImportOptions,
+): Promise<SchemaDrift | null> {
   const exported = exportedOf(one);
   if (exported === undefined) return null;
-  if (exported.isIncremental !== true && one.source.series === undefined) return null;
+  if (!replace && exported.isIncremental !== true && one.source.series === undefined) return null;
   const renamed = new Map(Object.entries(renameFamilies));
   const schema = withoutFaults(exported.schema);
   const families = schema.families.map((f) => ({ ...f, name: renamed.get(f.name) ?? f.name }));
@@ -51,5 +61,6 @@ export async function describeSchemaDrift(
     ),
   ];
   if (differing.length === 0) return null;
-  return `${one.source.dir}: the schema of table ${one.target} differs from the export's (${differing.join(', ')}), and an import does not change it: declare or alter the table as in its source, or import the whole chain into a new table with --create`;
+  const warning = `${one.source.dir}: the schema of table ${one.target} differs from the export's (${differing.join(', ')}), and an import does not change it: declare or alter the table as in its source, or import the whole chain into a new table with --create`;
+  return { warning, isOfTtl: differing.some((name) => /^ttl/i.test(name)) };
 }

@@ -74,6 +74,8 @@ export interface ImportedTable {
   readonly table: string;
   /** Set if the option `replace` has emptied the table first. */
   readonly emptied?: true;
+  /** Set if the table keeps other rows than its source, which has dropped it or has another TTL. */
+  readonly diverged?: true;
   readonly puts: number;
   readonly deletes: number;
   /** Left out by the filter. */
@@ -95,7 +97,10 @@ const BATCH_CELLS = 2000;
 /** Cells between two saves of the progress. */
 const NOTE_EVERY = 50_000;
 
-export type Counts = Omit<ImportedTable, 'table' | 'emptied' | 'builtIndexes' | 'unbuiltIndexes'>;
+export type Counts = Omit<
+  ImportedTable,
+  'table' | 'emptied' | 'diverged' | 'builtIndexes' | 'unbuiltIndexes'
+>;
 
 export interface ImportContext {
   readonly store: Connection | RemoteConnection;
