@@ -544,6 +544,27 @@ describe('replace', () => {
       ]);
     }));
 
+  test('names the emptied tables if it then fails, and a second run fills them', () =>
+    onCopy(async (scene, copy) => {
+      const { dir, tables } = await nextMonth(scene);
+      const part = `${dir}/${tables[1]!.files[0]!.path}`;
+      const { fs } = scene.env;
+      // The check has read the part by the time that the last table is truncated.
+      const truncate = copy.admin.truncateTable.bind(copy.admin);
+      const spy = vi.spyOn(copy.admin, 'truncateTable').mockImplementation(async (name) => {
+        await truncate(name);
+        if (name === 'u') await fs.rename(part, '/part');
+      });
+      await expect(scene.load(copy, '/next', REPLACE)).rejects.toThrow(
+        /The import has emptied t, u, and is incomplete: run it again/,
+      );
+      expect(await copy.table('u').count()).toBe(0);
+      spy.mockRestore();
+      await fs.rename('/part', part);
+      expect(await scene.load(copy, '/next', REPLACE)).toEqual([]);
+      await scene.expectEqual(copy);
+    }));
+
   test.each<[RegExp, (scene: Scene, copy: StoreConnection) => Promise<unknown>]>([
     [
       /the export is damaged/,
