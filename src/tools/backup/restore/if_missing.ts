@@ -25,7 +25,7 @@ import { refuseUrlAsPath, storageOf } from '../storage/index.ts';
 import { Lease, canLease } from '../schedule/lease.ts';
 import type { ScheduleSettings } from '../schedule/settings.ts';
 import { listCurrent } from '../chain/retired.ts';
-import { resumeLine } from './resume.ts';
+import { refuseLostLine, resumeLine } from './resume.ts';
 import { restoreNew } from './restore.ts';
 import { chooseForRestore } from './choose.ts';
 import { buildInside, undoInterruptedMove } from '../../common/store_place.ts';
@@ -45,7 +45,8 @@ type Opener = LockNote & { readonly logger: Logger; readonly onWait?: LeaseWait 
 /**
  * Returns null if `dir` has a store. Otherwise it waits for the target's lease, and restores the end
  * of its line, if any. The caller releases the lease. Throws as `restoreBackup` does, BackupException
- * if the lease stays held, and IoException if the target cannot be listed or written.
+ * if the lease stays held or its backup is gone, and IoException if the target cannot be listed or
+ * written.
  */
 export async function restoreIfMissing(
   env: Env,
@@ -69,6 +70,7 @@ export async function restoreIfMissing(
     if (lease?.isHeld === false) return { lease: null };
     if (await hasBackups(env, dest)) await restore(env, dest, dir, lease, opener);
     else {
+      if (lease !== null) refuseLostLine(lease, dir);
       // A misspelt prefix and the mount point of an absent disk both look like a first start.
       const warning = `${dest} has no backup, so ${dir} starts empty: unless this is the first start, correct that name or mount its disk, and remove the new store`;
       warnOwner(opener.logger, BACKUP_WARNING, warning);

@@ -9,13 +9,14 @@ import { put } from '../../../storage/manifest/index.ts';
 import type { TableRecord } from '../../../storage/manifest/index.ts';
 import { closingId } from '../chain/chains.ts';
 import type { Backup } from '../chain/format.ts';
+import { LEASE_NAME } from '../chain/lease_note.ts';
 import { putResumed } from '../chain/origin.ts';
 import { timelineOf } from '../chain/timelines.ts';
 import { buildInside } from '../../common/store_place.ts';
 import { recordOf } from '../create/classify.ts';
 import { locationOf } from '../create/own_backups.ts';
 import { readingBackups } from '../manage/readers.ts';
-import { BACKUP_WARNING } from '../../common/errors.ts';
+import { BACKUP_WARNING, BackupException } from '../../common/errors.ts';
 import type { Lease } from '../schedule/lease.ts';
 import { chooseForRestore } from './choose.ts';
 import { tablesAsOf } from './forgotten.ts';
@@ -24,8 +25,9 @@ import { restoreInto, withManager, withStore } from './restore.ts';
 import type { RestoreReport } from './restore_run.ts';
 
 /**
- * Builds the store in the locked folder `dir`, with a claim for it. If the lease names no backup
- * that is there, it is a plain restore, which a full backup follows. Throws as `restoreBackup` does.
+ * Builds the store in the locked folder `dir`, with a claim for it. If the lease names no
+ * backup, it is a plain restore, which a full backup follows. Throws as `restoreBackup` and
+ * `refuseLostLine` do.
  */
 export function resumeLine(
   env: Env,
@@ -42,12 +44,9 @@ export function resumeLine(
       const merged = set.backups.findLast(({ replaces }) => replaces.includes(lease.head ?? ''));
       const id =
         (set.backups.findLast(isHead) ?? set.broken.find(isHead))?.id ?? (merged && lease.head);
+      if (!id) refuseLostLine(lease, dir);
       const choice = await chooseForRestore(env, set, null, id ? { id } : {});
       const last = choice.chain.at(-1)!;
-      if (lease.head !== null && !id) {
-        const warning = `the last backup in ${dest}, ${lease.head}, is gone, so ${dir} starts from backup ${last.id}, which may lack commits`;
-        warnOwner(logger, BACKUP_WARNING, warning);
-      }
       const newer = set.backups.findLast(({ leased, toTso }) => !leased && toTso > last.toTso);
       if (newer !== undefined) {
         const warning = `${dir} starts without the commits of backup ${newer.id} in ${dest}, which a copy or an earlier release took without the lease: if it has the right state, restore it with --id and run 'cellar backup create --promote' on that folder`;
@@ -74,6 +73,14 @@ export function resumeLine(
           }
         }),
       ),
+  );
+}
+
+/** Throws BackupException if the lease names a last backup. Call it if the target lacks that one. */
+export function refuseLostLine({ head, note: { dest } }: Lease, dir: string): void {
+  if (head === null) return;
+  throw new BackupException(
+    `cannot restore ${dir}: the last backup in ${dest}, ${head}, is gone. Put it back or, to start without its commits, remove ${dest}/${LEASE_NAME}`,
   );
 }
 

@@ -108,20 +108,16 @@ describe.each([TO, BUCKET])('in %s', (to) => {
   });
 });
 
-test('a start warns of the snapshots and of the last backup that it lacks', async () => {
+test('a start warns of the snapshots that it lacks', async () => {
   const site = await startEmpty(TO);
   await site.db.admin.snapshot('monday', 't');
   await site.put('kept').then(() => site.db.backups.sync());
-  await site.put('lost');
   await site.db.close();
-  const { id } = (await site.backups()).at(-1)!;
-  await site.fs.remove(`${TO}/${id}`);
   const warn = vi.fn();
   const logger = { debug() {}, info() {}, warn, error() {} };
   await using next = await openAt(site, '/next', { logger });
   expect(await next.table('t').count()).toBe(1);
   const warnings = warn.mock.calls.map((call) => call.at(-1)).join('\n');
-  expect(warnings).toContain(`${id}, is gone`);
   expect(warnings).toContain('starts without snapshot monday');
 });
 

@@ -42,6 +42,49 @@ describe.each([TO, BUCKET])('from %s', (to) => {
     expect(await site.db.admin.listTables()).toEqual(['t']);
   });
 
+  describe.each([
+    ['the last backup', -1, ['t']],
+    ['all backups', 0, []],
+  ])('without %s of the lease', (_, from, tables) => {
+    async function afterDeletion() {
+      const site = await Site.start({ to, ...OPTION });
+      await site.put('kept').then(() => site.db.backups.sync());
+      await site.put('lost');
+      await site.db.close();
+      const ids = (await site.backups()).slice(from).map(({ id }) => id);
+      await deleteBackups(site.env, to, ids, false);
+      await site.fs.rename('/data', '/old');
+      for (let starts = 0; starts < 2; starts++) {
+        await expect(site.open({ to, ...OPTION })).rejects.toMatchObject({
+          code: 'BackupException',
+          message: expect.stringMatching(`${ids.at(-1)}, is gone.*remove ${to}/.lease`),
+        });
+      }
+      return site;
+    }
+
+    test('a start fails until the lease is removed', async () => {
+      const site = await afterDeletion();
+      if (to === BUCKET) site.buckets.objects.delete(`${to}/.lease`);
+      else await site.fs.remove(`${to}/.lease`);
+      await site.open({ to, ...OPTION });
+      expect(await site.db.admin.listTables()).toEqual(tables);
+      for (const name of tables) expect(await site.db.table(name).count()).toBe(1);
+    });
+
+    test('the old data folder continues the line after a failed start', async () => {
+      const site = await afterDeletion();
+      await site.fs.remove('/data');
+      await site.fs.rename('/old', '/data');
+      await site.open({ to, ...OPTION });
+      await site.put('later');
+      await site.db.close();
+      await site.fs.remove('/data');
+      await site.open({ to, ...OPTION });
+      expect(await site.db.table('t').count()).toBe(3);
+    });
+  });
+
   test('the backups of two stores fail the open', async () => {
     const site = await afterLoss(to);
     await site.open({ to });
