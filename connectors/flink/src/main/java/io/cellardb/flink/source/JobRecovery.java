@@ -27,7 +27,6 @@ public final class JobRecovery implements Serializable {
   private static final Set<String> NO_RESTARTS = Set.of("none", "off", "disable");
 
   private final transient ReadableConfig config;
-  private final boolean isKnown;
   private boolean takesCheckpoints;
   private boolean drainsAtCheckpoints;
   private boolean mayRestart = true;
@@ -37,7 +36,6 @@ public final class JobRecovery implements Serializable {
   /** {@code config} is null if it is not known. */
   public JobRecovery(ReadableConfig config) {
     this.config = config;
-    isKnown = config != null;
     readConfig();
   }
 
@@ -72,10 +70,6 @@ public final class JobRecovery implements Serializable {
         !config.get(HighAvailabilityOptions.HA_MODE).equalsIgnoreCase("none");
     mayOwnRestoredState = !isRestored || claims || isHighlyAvailable;
     mayHaveCheckpoints = takesCheckpoints || isRestored;
-  }
-
-  boolean isKnown() {
-    return isKnown;
   }
 
   /** Returns whether periodic checkpoints are sure to come. */

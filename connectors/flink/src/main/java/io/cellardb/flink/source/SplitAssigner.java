@@ -8,8 +8,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import org.apache.flink.api.connector.source.SplitEnumeratorContext;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Hands out the ranges of the snapshot, and then the changes.
@@ -19,8 +17,6 @@ import org.slf4j.LoggerFactory;
  * the other readers get ranges only in a job that completes such checkpoints.
  */
 final class SplitAssigner {
-  private static final Logger LOG = LoggerFactory.getLogger(SplitAssigner.class);
-
   private final SplitEnumeratorContext<CellarSplit> context;
   private final JobRecovery recovery;
   private final boolean isBounded;
@@ -78,17 +74,13 @@ final class SplitAssigner {
     }
     follower = emitters.isEmpty() ? reader : follower;
     emitters.add(reader);
-    if (emitters.size() > 1 && !recovery.isKnown()) {
-      // Released DataStream jobs give no settings, and their states must restore.
-      LOG.warn(
-          "Several readers have begun this snapshot, so its changes follow only after an aligned"
-              + " checkpoint. Call setJobConfiguration to have the job's settings checked.");
-    } else if (emitters.size() > 1 && !recovery.drainsAtCheckpoints()) {
+    if (emitters.size() > 1 && !recovery.drainsAtCheckpoints()) {
       throw recovery.refusedRestore(
           "Cannot restore a Cellar source whose snapshot several readers have begun: without"
               + " periodic checkpoints, or with unaligned ones, a change could overtake its row."
               + " Use aligned checkpoints, also after tasks finish, or a parallelism of 1, until"
-              + " the snapshot is read.");
+              + " the snapshot is read. A DataStream source knows of checkpoints only through"
+              + " setJobConfiguration(env.getConfiguration()).");
     }
   }
 

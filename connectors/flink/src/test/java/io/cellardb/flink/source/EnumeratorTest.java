@@ -90,6 +90,19 @@ class EnumeratorTest {
   }
 
   @Test
+  void aSpreadSnapshotRestoresOnlyWithTheJobsSettings() throws Exception {
+    CellarSource<Long> source = builder(ScanMode.CDC, "d").build();
+    start(source, null);
+    request(0, 0, 0);
+    EnumeratorState state = checkpoint();
+    start(source, state, 1);
+    assertThatThrownBy(() -> start(source, state, 0, 1))
+        .isExactlyInstanceOf(FlinkRuntimeException.class)
+        .hasStackTraceContaining("setJobConfiguration");
+    start(source(ScanMode.CDC, PERIODIC + RESTORED, "d"), state, 0, 1);
+  }
+
+  @Test
   void aPinThatAStateNamesIsLeftToItsLease() throws Exception {
     start(source(ScanMode.BOUNDED, PERIODIC, "d"), null);
     checkpoint();
@@ -236,13 +249,15 @@ class EnumeratorTest {
         config.setString(setting.split("=")[0], setting.split("=")[1]);
       }
     }
+    return builder(mode, columns).setJobConfiguration(config).build();
+  }
+
+  private CellarSourceBuilder<Long> builder(ScanMode mode, String... columns) {
     return CellarSource.<Long>builder()
         .setUrl(STORE.url())
         .setTable(table, columns)
         .setScanMode(mode)
-        .setJobConfiguration(config)
-        .setDeserializer(Types.LONG, CellarRow::tso)
-        .build();
+        .setDeserializer(Types.LONG, CellarRow::tso);
   }
 
   private void start(CellarSource<Long> source, EnumeratorState state, Integer... withRange)
