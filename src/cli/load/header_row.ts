@@ -34,7 +34,11 @@ export function findHeaderRow(sampled: Sampled, name: string, flags: FileFlags):
     );
     return given ?? refuse(`no header begins in line ${flags.headerLine}`, 'check --header-line');
   }
-  if (records.every(isBlank)) refuse('the file is empty', 'it needs a header at least');
+  if (records.every(isBlank))
+    refuse(
+      'the file is empty',
+      'it needs a header at least. For a table that may be empty, load a file named *.jsonl, or scan with --format csv',
+    );
   if (width === 1) {
     const separator =
       flags.separator === undefined

@@ -95,3 +95,18 @@ test('a file whose keys do not fit the memory is refused, and --duplicates loads
   expect(await run('load t -', stdin)).toMatchObject({ status: 1, stderr });
   expect((await run('load t - --duplicates', stdin)).stdout).toContain('Loaded 300 lines');
 });
+
+test('the dump of an empty table loads, and an empty pipe names the forms that do', async () => {
+  const cli = new CliHarness();
+  const run = newStore(cli);
+  await run('create t f');
+  const dump = async (format: string) => (await run(`scan t --format ${format}`)).stdout;
+  await cli.writeFile('t.jsonl', await dump('jsonl'));
+  expect((await run('load t t.jsonl')).status).toBe(0);
+  expect((await run('load t -', await dump('csv'))).status).toBe(0);
+  // A producer that has failed writes the same.
+  expect(await run('load t -', await dump('jsonl'))).toMatchObject({
+    status: 1,
+    stderr: expect.stringMatching(/is empty.*\.jsonl.*--format csv/),
+  });
+});
