@@ -14,7 +14,10 @@ import {
   checkOptionNames,
   checkSignal,
   coprocessorsOf,
+  familyOfName,
+  mapsOfFamily,
   readIndexes,
+  readSavedTypes,
   recordFamiliesOf,
   requireObject,
   shown,
@@ -347,7 +350,18 @@ function attributesFor(
   // saves no field, so it must record the owner.
   const isUnseen =
     types.required?.size === 0 && recordFamiliesOf(table).some(({ name }) => !names.includes(name));
-  const owners = new Map(isUnseen || types.expiry ? maps.map((map) => [map, family]) : []);
+  // The fields of a further family end that inference, for its own maps and for the earlier ones.
+  const saved = readSavedTypes(table);
+  const earlier = [...new Set([...saved.fields.keys()].map(familyOfName))];
+  const others = earlier.includes(family) || types.required?.size === 0 ? [] : earlier;
+  const owners = new Map(
+    others.flatMap((other) => mapsOfFamily(saved, other).map((map) => [map, other] as const)),
+  );
+  for (const map of maps) {
+    // A map that both declarations have belongs to neither.
+    const isShared = owners.delete(map);
+    if (isUnseen || types.expiry || (others.length > 0 && !isShared)) owners.set(map, family);
+  }
   const declared = { ...types, owners, isDeclared: true };
   return {
     [TYPES_ATTRIBUTE]: changedTypesText(withFamilies(table, names), [], declared),

@@ -77,3 +77,9 @@ test.each([
   clock.advance(6000);
   expect(await get()).toEqual(want);
 });
+
+test("a put of a map's key needs no field of a family that was declared later", async () => {
+  const { run } = await start();
+  expect(await run('put o k m:k x')).toMatchObject({ status: 0 });
+  expect((await run('put o new m:k x')).stderr).toContain('required field d:a and d:b:');
+});
