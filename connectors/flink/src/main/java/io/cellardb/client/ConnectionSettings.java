@@ -120,6 +120,11 @@ public final class ConnectionSettings implements Serializable {
     return hosts.length > 1 && writeMode() != WriteMode.HASH;
   }
 
+  /** Returns whether {@link #scattersRows} holds only because the URL names no write mode. */
+  public boolean scattersByDefault() {
+    return scattersRows() && !parameters.containsKey("write_mode");
+  }
+
   /** Returns the message that refuses {@code what} because of {@link #scattersRows}. */
   public String scatterRefusal(String what) {
     return "Cannot write "

@@ -13,7 +13,7 @@ import javax.sql.XADataSource;
 
 /**
  * Cellar as an XA resource manager, for a URL such as {@code
- * jdbc:cellar://h1,h2?write_mode=random}. Its connections write, within XA transactions only:
+ * jdbc:cellar://h1,h2?write_mode=hash}. Its connections write, within XA transactions only:
  *
  * <pre>
  * UPSERT INTO orders (id, d.item, d.quantity) VALUES (?, ?, ?)

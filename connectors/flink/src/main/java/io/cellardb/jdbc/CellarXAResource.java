@@ -81,6 +81,13 @@ final class CellarXAResource implements XAResource {
       current.setRollbackOnly();
       throw new SQLException(settings.scatterRefusal("a delete"), "0A000");
     }
+    if (settings.scattersByDefault()) {
+      current.setRollbackOnly();
+      throw new SQLException(
+          "Cannot write to several servers without write_mode: an update could reach another server"
+              + " than its row. Use write_mode=hash, or write_mode=random if no row is written twice.",
+          "0A000");
+    }
     try {
       current.write(statement, rows);
     } catch (IOException | IllegalArgumentException e) {

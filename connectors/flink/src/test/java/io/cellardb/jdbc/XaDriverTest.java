@@ -61,6 +61,17 @@ class XaDriverTest {
   }
 
   @Test
+  void severalServersNeedAWriteMode() throws Exception {
+    XAConnection xa = connect(TestServer.url("", FIRST.host(), SECOND.host()));
+    xa.getXAResource().start(xid, XAResource.TMNOFLAGS);
+    assertThatThrownBy(() -> upsert(xa, table, "a")).hasMessageContaining("write_mode=hash");
+    xa.getXAResource().end(xid, XAResource.TMFAIL);
+    xa.getXAResource().rollback(xid);
+    assertThat(FIRST.scan(table)).isEmpty();
+    assertThat(SECOND.scan(table)).isEmpty();
+  }
+
+  @Test
   void anUnreachableServerIsNotTakenForAnUnknownBranch() throws Exception {
     prepare(SECOND.url());
     try (FaultProxy proxy = new FaultProxy(SECOND)) {
