@@ -76,7 +76,9 @@ export function listHeadlines(resultOf: ResultOf): string {
 /** Returns the README's sentence on the versions of Cellar that its plot and list show. */
 export function describeVersions(resultOf: ResultOf): string {
   const rows = [...PLOTTED, ...LISTED].flatMap((headline) => rowOf(headline, resultOf) ?? []);
-  const versions = new Set(rows.map(({ run }) => run.cellar).sort());
+  const versions = new Set(
+    rows.map(({ run }) => run.cellar).sort(new Intl.Collator('en', { numeric: true }).compare),
+  );
   return `These are the figures of Cellar ${new Intl.ListFormat('en-GB').format(versions)}.`;
 }
 

@@ -18,7 +18,7 @@
   <parent>
     <groupId>io.cellardb</groupId>
     <artifactId>cellar-kits</artifactId>
-    <version>0.9.0</version>
+    <version>0.10.0</version>
   </parent>
   <artifactId>cellar-kits-tests</artifactId>
   <name>Tests of the installed kit</name>
