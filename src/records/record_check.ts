@@ -210,7 +210,7 @@ export async function findAbsent(
 export const lacksFields = (fields: readonly string[]): Error =>
   new IllegalArgumentException(
     `the row would lack the required field ${fields.join(' and ')}: ` +
-      'give all required fields in one cellar put, or in one line of cellar load',
+      'give all required fields in one put, or in one line of a load',
   );
 
 const removesField = (field: string): Error =>
