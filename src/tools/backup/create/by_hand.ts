@@ -3,7 +3,7 @@ import { type RegionServer, warnOwner } from '../../../core/engine/index.ts';
 import { StoreException, isBucketUrl } from '../../../io/index.ts';
 import { hasStore } from '../../../storage/manifest/index.ts';
 import { backupIdsIn, readBackups } from '../chain/chains.ts';
-import type { Backup } from '../chain/format.ts';
+import { type Backup, recordsDrops } from '../chain/format.ts';
 import { describeLostStore, originOf } from '../chain/origin.ts';
 import { BACKUP_WARNING, BackupException, namingWriter } from '../../common/errors.ts';
 import { absoluteDest, expectKeys, resolveDest } from '../storage/index.ts';
@@ -82,21 +82,26 @@ async function takeQueued(
 
   const target = await resolveDest(env.fs, dest);
   const isAwaited = (): boolean => engine.isClosed || backupQueue.isUrgent(target);
+  // A full backup is no remedy for an absent disk.
+  const strict = { ...guarded, env: expectKeys(guarded.env, dest, { keys }) };
+  const takeFull = async (whyFull: string): Promise<TakenBackup> => ({
+    ...(await takeBackup(strict, dest, { ...options, incremental: false }, null, isAwaited)),
+    whyFull,
+  });
   return backupQueue.run({ target, isStopped }, async () => {
+    let backup: Backup;
     try {
-      return await takeBackup(guarded, dest, options, null, isAwaited);
+      backup = await takeBackup(guarded, dest, options, null, isAwaited);
     } catch (error) {
       if (!endsChain(error)) throw error;
-      // A full backup is no remedy for an absent disk.
-      const strict = { ...guarded, env: expectKeys(guarded.env, dest, { keys }) };
       await readKey(strict.env, dest);
       if (incremental !== 'or-full') throw error;
-      const asFull = { ...options, incremental: false };
-      const full = await takeBackup(strict, dest, asFull, null, isAwaited);
-      return {
-        ...full,
-        whyFull: error instanceof ChainEndedException ? error.reason : error.message,
-      };
+      return takeFull(error instanceof ChainEndedException ? error.reason : error.message);
     }
+    if (incremental !== 'or-full' || recordsDrops(backup)) return backup;
+    // The increment keeps the time since the chain's last backup restorable.
+    return takeFull(
+      `an earlier release began the chain of backup ${backup.id}, and did not record what compactions dropped`,
+    );
   });
 }

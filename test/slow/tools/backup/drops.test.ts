@@ -210,7 +210,10 @@ test.each(['as it is', 'continued', 'merged'])(
     if (state === 'merged') await mergeBackups(site.env, TO, ids);
     await writeAgain(site);
     const next = () => site.db.backups.create(TO, { incremental: 'or-full' });
+    const asOf = await site.db.tso();
     expect((await next()).whyFull).toContain('earlier release');
+    // The old chain covers the time up to the new one.
+    await restoreBackup(site.env, TO, '/before', { asOf });
     expect((await next()).kind).toBe('incremental');
     expect(await site.restored()).toEqual({ a: 'again' });
   },
