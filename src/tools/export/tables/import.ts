@@ -23,7 +23,7 @@ import type { Connection, TableSchema } from '../../../base/model/index.ts';
 import { pinFolder } from '../../../storage/manifest/index.ts';
 import { DeferredRows } from './deferred_rows.ts';
 import { describeDropped, mustEmpty, readChainImport, type ChainImport } from './import_chain.ts';
-import { advancePosition, describeGap, readPosition } from './import_position.ts';
+import { advancePosition, beginPosition, describeGap, readPosition } from './import_position.ts';
 import { chainsOf, chooseTables, createTable, describeGaps } from './import_targets.ts';
 import { exportedOf, missingTables, specOf } from './import_targets.ts';
 import type { Chosen } from './import_targets.ts';
@@ -237,6 +237,11 @@ async function beginChain(
   chain: readonly Chosen[],
 ): Promise<ChainProgress> {
   const remembered = chainImportOf(context, chain);
+  const { store, options } = context;
+  // Without a position, a second run would take the rows of this one for the table's own.
+  if (options.replace === true && store instanceof EmbeddedConnection) {
+    await beginPosition(store.engine, chain[0]!);
+  }
   await remembered?.begin();
   const resumed = (remembered?.imported ?? []).reduce(
     (sum, one) => sum + exportedOf(one)!.cells,

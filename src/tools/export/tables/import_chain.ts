@@ -79,6 +79,7 @@ export function readChainImport(
  * Returns whether a table must be emptied before it gets these chains, because an earlier chain has
  * filled it. Throws DoNotRetryIOException if it must, has rows, and may not be emptied: `replace` is
  * not set, it is the exported table itself, or it has later exports or those of an unrelated table.
+ * With `replace`, it also throws for a table whose rows no import has written.
  */
 export async function mustEmpty(
   engine: RegionServer,
@@ -100,11 +101,12 @@ export async function mustEmpty(
     if (firstId !== undefined || readPosition(engine, first) !== null) return true;
     return positions.some((one) => isKin(one, first) || (replace && !isRelated(one)));
   };
-  const chain = whole.find(isNew);
-  if (chain === undefined) return false;
   const isSource = whole.some(([first]) => isExportOfTarget(engine, first!));
-  if (isSource && !replace) return false;
-  if (!(await hasRows())) return replace && !isSource;
+  const isForeign = replace && !isSource && positions.length === 0;
+  const renewed = whole.find(isNew);
+  const chain = renewed ?? (isForeign ? whole[0] : undefined);
+  if (chain === undefined || (isSource && !replace)) return false;
+  if (!(await hasRows())) return replace && !isSource && renewed !== undefined;
 
   const { dir, series } = chain[0]!.source;
   const refuse = (why: string): never => {
@@ -119,8 +121,12 @@ export async function mustEmpty(
   if (positions.length === 0 || !positions.every(isRelated)) {
     const add =
       series === undefined ? 'leave out --replace' : `import ${series.pattern} without --replace`;
+    const origin =
+      renewed === undefined
+        ? 'has rows that no import has written, which its source may have deleted'
+        : 'was filled by the exports of another store or job, and may be the last copy of a lost store';
     refuse(
-      `table ${target} was filled by the exports of another store or job, and may be the last copy of a lost store. To give those rows up, ${truncate}. To add the cells to them, ${add}`,
+      `table ${target} ${origin}. To give those rows up, ${truncate}. To add the cells to them, ${add}`,
     );
   }
   const later = positions.find((one) => isAfter(one, chain.at(-1)!));

@@ -615,6 +615,42 @@ describe('replace', () => {
     }),
   );
 
+  test.each(['/out', '/plain'])('refuses a table whose rows no import has written: %s', (dir) =>
+    onStore(async (scene) => {
+      await scene.db.backups.create('/backups');
+      await restoreBackup(scene.env, '/backups', '/copy');
+      await using copy = await open('/copy', { ...SMALL, env: scene.env });
+      await scene.db.table('t').delete('a');
+      await scene.db.admin.vacuum('t');
+      await scene.night();
+      await exportTables(scene.db, scene.env, null, '/plain');
+      await expect(scene.load(copy, dir, REPLACE)).rejects.toThrow(
+        /no import has written.*truncate t/,
+      );
+      expect(await copy.table('t').count()).toBe(2);
+      for (const name of ['t', 'u']) await copy.admin.truncateTable(name);
+      await scene.load(copy, dir, REPLACE);
+      await scene.expectEqual(copy);
+    }),
+  );
+
+  test('of a single export runs again after it has failed halfway', () =>
+    onStore(async (scene) => {
+      await using copy = await open('/copy', { ...SMALL, env: scene.env });
+      await exportTables(scene.db, scene.env, null, '/plain');
+      const { manifest } = copy.engine;
+      const save = manifest.saveSetting.bind(manifest);
+      const spy = vi.spyOn(manifest, 'saveSetting').mockImplementation(async (name, value) => {
+        if (name.startsWith('imported.') && !/^\d+:0:/.test(value)) throw new Error('killed');
+        await save(name, value);
+      });
+      await expect(scene.load(copy, '/plain', REPLACE)).rejects.toThrow('killed');
+      spy.mockRestore();
+      expect(await copy.table('t').count()).toBe(2);
+      await scene.load(copy, '/plain', REPLACE);
+      await scene.expectEqual(copy);
+    }));
+
   test('takes the chain of a store that was imported from the lost one', () =>
     onCopy(async (scene, copy) => {
       await scene.load((scene.db = await scene.open()));
