@@ -77,7 +77,7 @@ export function refuseOmittedTtl(
       : `To keep it, add ttl: '${formatDuration(longest)}' and expiry: '${isWhole ? 'record' : 'value'}'`;
   const words = [table.name, '--remove-ttl', ...expiring].map(shellWord).join(' ');
   throw new IllegalArgumentException(
-    `Cannot declare table ${table.name}: family ${expiring[0]} has a ttl of ${formatDuration(ttlOf(expiring[0]!))}, which the declaration omits. ${keep}. To end it for every program, add ttl: Infinity. To start this program unchanged, as in a rollback, first run: cellar alter ${words}`,
+    `Cannot declare table ${table.name}: family ${expiring[0]} has a ttl of ${formatDuration(ttlOf(expiring[0]!))}, which the declaration omits. ${keep}. To end it for every program, add ttl: Infinity. To end it without a change of this program, as in a rollback, first run: cellar alter ${words}`,
   );
 }
 

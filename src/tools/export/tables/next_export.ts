@@ -152,7 +152,7 @@ async function addExport(
     const lost = findLost(ends, full);
     if (lost.length === 0) return manifest;
     throw new BackupException(
-      `${manifest.dir} was exported, but this store began empty in the place of store ${manifest.lostStoreId!.slice(0, 8)}. Get the earlier data back with: cellar import ${chainPattern(lost.at(-1)!)} --create --data NEW_FOLDER. Or give this store another folder of exports, or delete those of the lost store: ${lost.map(chainPattern).join(' ')}`,
+      `${manifest.dir} was exported, but this store began empty in the place of store ${manifest.lostStoreId!.slice(0, 8)}. If the job has named the wrong store, delete that export. Otherwise get the earlier data back with: cellar import ${chainPattern(lost.at(-1)!)} --create --data NEW_FOLDER. Or give this store another folder of exports, or delete those of the lost store: ${lost.map(chainPattern).join(' ')}`,
     );
   });
 }
