@@ -33,12 +33,12 @@ npm pack --silent --pack-destination "$out"
   node_modules/.bin/cellar --version | grep -F "$version"
 )
 
+. test/support/java17.sh
 # These parts build the executable and the kits, and try each of them in an empty folder.
 bash test/interop/kits/run.sh package executable manual beam
 platform=$(node -p 'process.platform + "-" + process.arch')
 cp build/cellar "$out/cellar-$version-$platform"
 cp build/LICENSE* "build/cellardb-$version-py3-none-any.whl" "$out"
-. test/support/java17.sh
 cp kits/java/pom.xml "$out/cellar-kits-$version.pom"
 for module in testing hbase-testing-util hbase1-testing-util; do
   cp "kits/java/$module/target/cellar-$module-$version.jar" "$out"
