@@ -63,7 +63,8 @@ async function serveCalls(): Promise<number[]> {
   process.send!(null);
   for (let i = 0, startMs = performance.now(); !stop.signal.aborted; i++) {
     const dueMs = startMs + i * CALL_EVERY_MS;
-    if (dueMs > performance.now()) await sleep(dueMs - performance.now());
+    const earlyMs = dueMs - performance.now();
+    if (earlyMs > 0) await sleep(earlyMs);
     const key = keyOf(i % HOT_ROWS);
     const call: Promise<unknown> = i % 10 === 0 ? table.put(key, { 'f:a': key }) : table.get(key);
     calls.push(call.then(() => delays.push(performance.now() - dueMs)));

@@ -129,7 +129,8 @@ export class StoreTurns {
     };
     const read = async (): Promise<void> => {
       for (let due = performance.now(); isWriting; due += GET_EVERY_MS) {
-        if (due > performance.now()) await sleep(due - performance.now());
+        const earlyMs = due - performance.now();
+        if (earlyMs > 0) await sleep(earlyMs);
         await this.#driver.read(this.#anyRow());
         waitsMs.push(performance.now() - due);
       }

@@ -1,7 +1,8 @@
 /** Starts and stops servers, and reads their CPU time and memory from Linux's /proc. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { readFileSync, readdirSync } from 'node:fs';
+import { readFileSync, readdirSync, readlinkSync } from 'node:fs';
+import path from 'node:path';
 import { createInterface } from 'node:readline';
 
 const TICKS_PER_SECOND = 100;
@@ -31,7 +32,8 @@ export function findProgram(pid: number, program: string): number {
       const found = visit(child);
       if (found !== null) return found;
     }
-    return readFileSync(`/proc/${at}/comm`, 'latin1').trim() === program ? at : null;
+    // Not by `comm`, which Node sets to the name of its main thread.
+    return path.basename(readlinkSync(`/proc/${at}/exe`)) === program ? at : null;
   };
   const found = visit(pid);
   if (found === null) throw new Error(`no process ${program} below ${pid}`);
