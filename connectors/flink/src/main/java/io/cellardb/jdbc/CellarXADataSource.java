@@ -12,8 +12,8 @@ import javax.sql.XAConnection;
 import javax.sql.XADataSource;
 
 /**
- * Cellar as an XA resource manager, for a URL such as {@code
- * jdbc:cellar://h1,h2?write_mode=hash}. Its connections write, within XA transactions only:
+ * Cellar as an XA resource manager, for a URL such as {@code jdbc:cellar://h1,h2?write_mode=hash}.
+ * Its connections write, within XA transactions only:
  *
  * <pre>
  * UPSERT INTO orders (id, d.item, d.quantity) VALUES (?, ?, ?)
