@@ -77,7 +77,7 @@ export function readChainImport(
 
 /**
  * Returns whether a table must be emptied before it gets these chains, because an earlier chain has
- * filled it. Throws DoNotRetryIOException if it must, has rows, and may not be emptied: `replace` is
+ * filled it. Throws DoNotRetryIOException if it must, is in use, and may not be emptied: `replace` is
  * not set, it is the exported table itself, or it has later exports or those of an unrelated table.
  * With `replace`, it also throws for a table whose rows no import has written.
  */
@@ -85,7 +85,7 @@ export async function mustEmpty(
   engine: RegionServer,
   chains: readonly (readonly Chosen[])[],
   replace: boolean,
-  hasRows: () => Promise<boolean>,
+  isInUse: () => Promise<boolean>,
 ): Promise<boolean> {
   const { target } = chains[0]![0]!;
   const positions = listPositions(engine, target);
@@ -106,7 +106,7 @@ export async function mustEmpty(
   const renewed = whole.find(isNew);
   const chain = renewed ?? (isForeign ? whole[0] : undefined);
   if (chain === undefined || (isSource && !replace)) return false;
-  if (!(await hasRows())) return replace && !isSource && renewed !== undefined;
+  if (!(await isInUse())) return replace && !isSource && renewed !== undefined;
 
   const { dir, series } = chain[0]!.source;
   const refuse = (why: string): never => {

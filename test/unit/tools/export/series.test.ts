@@ -712,6 +712,37 @@ describe('replace', () => {
       expect(await contentOf(copy, 't')).toEqual(await contentOf(scene.db, 't'));
     }));
 
+  test("is needed for a table with only delete markers, which would hide a restored source's rows", () =>
+    onStore(async (scene) => {
+      await scene.db.backups.create('/backups');
+      await scene.night();
+      await scene.env.timers.sleep(1000);
+      for (const name of ['t', 'u']) for (const row of 'ab') await scene.db.table(name).delete(row);
+      await scene.night();
+      await restoreBackup(scene.env, '/backups', '/store2');
+      const copy = await scene.open();
+      await scene.load(copy);
+      expect(await copy.table('t').count()).toBe(0);
+      scene.db = await scene.open();
+      await scene.night();
+      await expect(scene.load(copy)).rejects.toThrow('Give --replace');
+      await scene.load(copy, '/out', REPLACE);
+      expect(await copy.table('t').count()).toBe(2);
+      await scene.expectEqual(copy);
+    }));
+
+  test('is not needed for a table without any cell', () =>
+    onStore(async (scene) => {
+      for (const name of ['t', 'u']) await scene.db.admin.truncateTable(name);
+      await scene.night();
+      const copy = await scene.open();
+      await scene.load(copy);
+      await scene.db.table('t').put('c', { 'f:q': 'c' });
+      await nextMonth(scene);
+      await scene.load(copy, '/next');
+      await scene.expectEqual(copy);
+    }));
+
   test('refuses an older chain until the table is truncated', () =>
     onCopy(async (scene, copy) => {
       await nextMonth(scene);
