@@ -150,9 +150,7 @@ export const push: Draw = (world) => {
       if (!standing.includes(value)) world.foreignValues.delete(value);
     }
     const isFree = (name: string) => (far.content.get(name)?.cells.size ?? 0) === 0;
-    // A push goes on with the tables of the one before it.
-    const mayTake = (name: string) =>
-      (store.push !== null || names.includes(name)) && (isFree(name) || options.replace);
+    const mayTake = (name: string) => names.includes(name) && (isFree(name) || options.replace);
     const marked = options.replace ? [] : await tablesWithMarkers(world);
     const fits = names.every(
       (name) => store.content.has(name) && mayTake(name) && !marked.includes(name),

@@ -36,6 +36,14 @@ test.each(seeds(10))('the copies of cron are complete, seed %i', async (seed) =>
   expect(done['copied']).toBeGreaterThan(0);
 });
 
+test.each([
+  ["a push of one table leaves another store's table to that store", 634200522, undefined],
+  ['a copy without cells takes a new chain', 38814479, 'cron'],
+])('%s', async (_, seed, theme) => {
+  const { done } = await run(seed, OPERATOR_STEPS_DEFAULT, theme);
+  expect(done[theme === 'cron' ? 'replaced' : 'kept in a snapshot']).toBeGreaterThan(0);
+});
+
 test('a seed replays: the same commands with the same outcomes', async () => {
   expect(await run(11, 10)).toEqual(await run(11, 10));
 });

@@ -1,7 +1,7 @@
 /**
  * The nightly export of the manual, which keeps a copy of the table. The copy equals the source as
- * of the last export, also in a new month's folder. Only `replace` takes a new chain. A new chain
- * needs a reason, and no job warns.
+ * of the last export, also in a new month's folder. Only `replace` or a copy without cells takes a
+ * new chain. A new chain needs a reason, and no job warns.
  */
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import type { ExportManifest } from '../../../../src/tools/export/index.ts';
@@ -60,8 +60,10 @@ export class ExportJob {
     const copy = await openEmbedded(COPY, { ...OPTIONS, env });
     const load = (replace: boolean) => copy.backups.import(this.#series, { create: true, replace });
     if (this.#copy === 'of an older chain') {
+      const cells = await copy.table('sessions').scan({ raw: true }).toArray();
       const refusal = await load(false).then(() => '', String);
-      check(refusal.includes('Give --replace'), `a new chain is not refused: ${refusal}`);
+      if (cells.length === 0) check(refusal === '', `an empty copy is refused: ${refusal}`);
+      else check(refusal.includes('Give --replace'), `a new chain is not refused: ${refusal}`);
       site.journal.count('replaced');
     }
     const { warnings = [] } = (await load(true))[0]!;
