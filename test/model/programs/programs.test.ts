@@ -32,6 +32,22 @@ describe.each(WAYS)('on %s', (way) => {
       }),
   );
 
+  // On a secondary, the split makes the work run again after the close has begun.
+  test('a close waits for a prefix transaction whose region has split', () =>
+    runner.run({
+      steps: [
+        {
+          kind: 'transact',
+          prefix: 'b',
+          work: [
+            { kind: 'put', row: 'a', column: 'f:b', value: 'v' },
+            { kind: 'event', event: { kind: 'split', row: 'a' } },
+            { kind: 'close' },
+          ],
+        },
+      ],
+    }));
+
   // Few seeds lose the connection while a refused write is under way.
   const refused = { kind: 'delete', row: 's', flaw: { in: 'family', choice: 0 } };
   test.each([

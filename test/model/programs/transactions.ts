@@ -23,6 +23,8 @@ const WRONG_REGION = { error: 'WrongRegionException' };
 interface Effects {
   readonly done: Set<WorkStep>;
   closing: Promise<unknown> | null;
+  /** Of a prefix transaction. An attempt cannot ask for them once the close has begun. */
+  regionStarts: string[] | null;
   invalidations: number;
   isInterrupted: boolean;
 }
@@ -35,6 +37,7 @@ export async function runTransaction(context: Context, step: TransactStep) {
   const effects: Effects = {
     done: new Set(),
     closing: null,
+    regionStarts: null,
     invalidations: 0,
     isInterrupted: false,
   };
@@ -127,7 +130,9 @@ class Attempt {
   async #findRegion(prefix: string) {
     // A client's transaction begins with its first read.
     await this.#table.get(prefix || ' ');
-    const starts = await this.#context.regionStarts();
+    const effects = this.#effects;
+    if (!effects.closing) effects.regionStarts = await this.#context.regionStarts();
+    const starts = effects.regionStarts!;
     // No row of a program begins with another.
     this.#region =
       prefix === '' ? { start: '', stop: starts[1] } : { start: prefix, stop: `${prefix}\0` };
@@ -208,6 +213,7 @@ class Attempt {
     if (step.kind === 'event') {
       effects.isInterrupted ||= ['handOver', 'crash'].includes(step.event.kind);
       await context.cause(step.event);
+      effects.regionStarts &&= await context.regionStarts();
     } else {
       effects.closing = context.leave(context.db.close());
       await new Promise(setImmediate);
