@@ -2,13 +2,7 @@
 import { BackendTable, toScan } from '../../base/calls/index.ts';
 import { EmbeddedConnection, EmbeddedTable } from '../../core/engine/index.ts';
 import { canonicalTableName } from '../../base/model/index.ts';
-import type {
-  Connection,
-  PortableConnection,
-  PortableTable,
-  ScanOptions,
-  Scanner,
-} from '../../base/model/index.ts';
+import type { Connection, PortableTable, ScanOptions, Scanner } from '../../base/model/index.ts';
 import type { ResultForm } from '../../storage/region/index.ts';
 import type { Work } from './work.ts';
 
@@ -46,11 +40,4 @@ export function scanBytes(store: Connection, tables: readonly string[]): number 
     if (regionId !== null && removedTso === null && ids.has(tableId)) bytes += sizeBytes;
   }
   return bytes;
-}
-
-/** Returns whether the table exists and may hold cells. A disabled table cannot be checked. */
-export async function isOccupied(db: PortableConnection, name: string): Promise<boolean> {
-  if (!(await db.admin.tableExists(name))) return false;
-  if (!(await db.admin.isEnabled(name))) return true;
-  return (await db.table(name).scan({ raw: true, limit: 1 }).toArray()).length > 0;
 }

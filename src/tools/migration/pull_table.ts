@@ -1,5 +1,5 @@
 /** The checks and the copy of one table of a pull. */
-import { isOccupied, type Work } from '../common/index.ts';
+import type { Work } from '../common/index.ts';
 import { equalBytes } from '../../base/cell/index.ts';
 import { encodeCellBlock, scanWithRecordTtls } from '../../client/index.ts';
 import type { ClusterConnection } from '../../client/index.ts';
@@ -21,7 +21,7 @@ import type { PullAction, PullFacts } from './pull_plan.ts';
 import { fingerprint, readPosition, savePosition } from './pull_position.ts';
 import type { PullTargets } from './pull_targets.ts';
 import { nameOf, readPushState } from './push_state.ts';
-import { localSchemaOf, specOf } from './schemas.ts';
+import { isOccupied, localSchemaOf, specOf } from './schemas.ts';
 
 /** How often one run begins a table that is replaced on the cluster while it is copied. */
 const COPIES_MAX = 3;

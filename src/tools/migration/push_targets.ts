@@ -7,7 +7,7 @@
  * - has not been truncated by another client. Its regions show a truncation. Once splits have
  *   replaced them all, its cells do.
  */
-import { isOccupied, type Work } from '../common/index.ts';
+import type { Work } from '../common/index.ts';
 import type { ClusterConnection, RawCell } from '../../client/index.ts';
 import { SnapshotTooOld } from '../../base/model/index.ts';
 import type { Result, TableSchema } from '../../base/model/index.ts';
@@ -23,7 +23,7 @@ import type { LocalStore } from './local_store.ts';
 import { nameOf, savePushState } from './push_state.ts';
 import type { PushState, PushedTable } from './push_state.ts';
 import { endangeredBy, removeCells, snapshotBeforeReplacing } from './removal.ts';
-import { OWNER, alignSchema, familyNames, prepareEmpty, specOf } from './schemas.ts';
+import { OWNER, alignSchema, familyNames, isOccupied, prepareEmpty, specOf } from './schemas.ts';
 
 /** One run of the command. */
 export interface PushRun {

@@ -7,7 +7,6 @@ import type {
   TableSchema,
   TableSpec,
 } from '../../base/model/index.ts';
-import { isOccupied } from '../common/index.ts';
 
 /** The table attribute that holds the id of the push which owns the table, until its cut-over. */
 export const OWNER = 'CELLAR_PUSH';
@@ -40,6 +39,13 @@ export function specOf({ name, attributes, configuration, families }: TableSchem
       CONFIGURATION: family.configuration,
     })),
   };
+}
+
+/** Returns whether the table exists and may hold cells. A disabled table cannot be checked. */
+export async function isOccupied(db: PortableConnection, name: string): Promise<boolean> {
+  if (!(await db.admin.tableExists(name))) return false;
+  if (!(await db.admin.isEnabled(name))) return true;
+  return (await db.table(name).scan({ raw: true, limit: 1 }).toArray()).length > 0;
 }
 
 /**

@@ -29,7 +29,7 @@ import { exportedOf, missingTables, specOf } from './import_targets.ts';
 import type { Chosen } from './import_targets.ts';
 import { findSchemaDrift } from './schema_drift.ts';
 import { entryFault } from '../../common/checked_file.ts';
-import { isOccupied, sideBySide, Work } from '../../common/index.ts';
+import { sideBySide, Work } from '../../common/index.ts';
 import { checkExportPart } from '../formats/export_part.ts';
 import { openSources } from '../formats/import_source.ts';
 import type { ImportSource, SourceTable } from '../formats/import_source.ts';
@@ -126,10 +126,10 @@ async function findReplaced(
   if (!(store instanceof EmbeddedConnection)) return [];
   const existing = chosen.filter(({ target }) => !missing.has(target));
   const replaced: string[] = [];
-  // Without `replace` the delete markers stay, and would hide the rows of a restored source.
-  const isInUse = replace ? hasRows : isOccupied;
   for (const [target, own] of Map.groupBy(existing, (one) => one.target)) {
-    if (await mustEmpty(store.engine, chainsOf(own), replace, () => isInUse(store, target))) {
+    if (
+      await mustEmpty(store.engine, chainsOf(own), replace, (raw) => hasRows(store, target, raw))
+    ) {
       replaced.push(target);
     }
   }
@@ -168,9 +168,14 @@ async function findGaps(
   return gaps;
 }
 
-const hasRows = async (store: Connection | RemoteConnection, table: string): Promise<boolean> =>
+/** With `raw`, delete markers and expired cells count too. */
+const hasRows = async (
+  store: Connection | RemoteConnection,
+  table: string,
+  raw: boolean = false,
+): Promise<boolean> =>
   (await store.admin.tableExists(table)) &&
-  (await store.table(table).scan({ limit: 1 }).toArray()).length > 0;
+  (await store.table(table).scan({ limit: 1, raw }).toArray()).length > 0;
 
 /** Returns null unless the exports are of a series, and the store can remember their import. */
 function chainImportOf(

@@ -77,15 +77,16 @@ export function readChainImport(
 
 /**
  * Returns whether a table must be emptied before it gets these chains, because an earlier chain has
- * filled it. Throws DoNotRetryIOException if it must, is in use, and may not be emptied: `replace` is
- * not set, it is the exported table itself, or it has later exports or those of an unrelated table.
- * With `replace`, it also throws for a table whose rows no import has written.
+ * filled it. Throws DoNotRetryIOException if it must and may not be emptied: `replace` is not set, it
+ * is the exported table itself, it has later exports or those of an unrelated table, or no import
+ * has written its rows. A table without rows takes any chain with `replace`, and one without any
+ * cell takes a later chain without it.
  */
 export async function mustEmpty(
   engine: RegionServer,
   chains: readonly (readonly Chosen[])[],
   replace: boolean,
-  isInUse: () => Promise<boolean>,
+  hasRows: (raw: boolean) => Promise<boolean>,
 ): Promise<boolean> {
   const { target } = chains[0]![0]!;
   const positions = listPositions(engine, target);
@@ -106,7 +107,7 @@ export async function mustEmpty(
   const renewed = whole.find(isNew);
   const chain = renewed ?? (isForeign ? whole[0] : undefined);
   if (chain === undefined || (isSource && !replace)) return false;
-  if (!(await isInUse())) return replace && !isSource && renewed !== undefined;
+  if (replace && !(await hasRows(false))) return !isSource && renewed !== undefined;
 
   const { dir, series } = chain[0]!.source;
   const refuse = (why: string): never => {
@@ -135,12 +136,13 @@ export async function mustEmpty(
       `table ${target} has a later export, of ${timeText(later.endMs)}. Import the folder that has the newest chain. To go back to this one, ${truncate}`,
     );
   }
-  if (!replace) {
+  // Even a delete marker would hide a row of a source that was restored to before that delete.
+  if (!replace && (await hasRows(true))) {
     refuse(
-      `it begins a new chain, and table ${target} was filled by an earlier one, whose deleted rows would stay. Give --replace to empty the table first`,
+      `it begins a new chain, and table ${target} was filled by an earlier one, whose rows and deletes would stay. Give --replace to empty the table first`,
     );
   }
-  return true;
+  return replace;
 }
 
 /** Returns whether the export was taken from the table into which it is imported. */

@@ -731,16 +731,38 @@ describe('replace', () => {
       await scene.expectEqual(copy);
     }));
 
-  test('is not needed for a table without any cell', () =>
+  /** Runs `work` on a copy without any cell, which has imported /out. The older /first has rows. */
+  const onEmptyCopy = (work: (scene: Scene, copy: StoreConnection) => Promise<void>) =>
     onStore(async (scene) => {
+      await exportTables(scene.db, scene.env, null, '/first', NIGHTLY);
       for (const name of ['t', 'u']) await scene.db.admin.truncateTable(name);
       await scene.night();
-      const copy = await scene.open();
+      await using copy = await open('/copy', { ...SMALL, env: scene.env });
       await scene.load(copy);
+      await work(scene, copy);
+    });
+
+  test('is not needed for a later chain and a table without any cell', () =>
+    onEmptyCopy(async (scene, copy) => {
       await scene.db.table('t').put('c', { 'f:q': 'c' });
       await nextMonth(scene);
+      await copy.admin.disableTable('t');
+      await expect(scene.load(copy, '/next')).rejects.toMatchObject({
+        code: 'TableNotEnabledException',
+      });
+      await copy.admin.enableTable('t');
       await scene.load(copy, '/next');
       await scene.expectEqual(copy);
+    }));
+
+  test("is needed for an older chain or another store's, also if the table has no cell", () =>
+    onEmptyCopy(async (scene, copy) => {
+      await expect(scene.load(copy, '/first')).rejects.toThrow('has a later export');
+      await beginAnew(scene);
+      await scene.db.table('t').put('c', { 'f:q': 'c' });
+      await nextMonth(scene);
+      await expect(scene.load(copy, '/next')).rejects.toThrow('another store');
+      expect(await copy.table('t').count()).toBe(0);
     }));
 
   test('refuses an older chain until the table is truncated', () =>
