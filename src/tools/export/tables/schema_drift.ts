@@ -61,6 +61,8 @@ export async function findSchemaDrift(
     ),
   ];
   if (differing.length === 0) return null;
-  const warning = `${one.source.dir}: the schema of table ${one.target} differs from the export's (${differing.join(', ')}), and an import does not change it: declare or alter the table as in its source, or import the whole chain into a new table with --create`;
-  return { warning, isOfTtl: differing.some((name) => /^ttl/i.test(name)) };
+  const isOfTtl = differing.some((name) => /^ttl/i.test(name));
+  const caution = isOfTtl ? '. Only a new table gets the rows that have expired in this one' : '';
+  const warning = `${one.source.dir}: the schema of table ${one.target} differs from the export's (${differing.join(', ')}), and an import does not change it: declare or alter the table as in its source, or import the whole chain into a new table with --create${caution}`;
+  return { warning, isOfTtl };
 }

@@ -507,7 +507,9 @@ describe('the import of a series', () => {
       await declareTable(scene.db, { ...USERS, ttl: '1m', expiry: 'value', ...change });
       await scene.night();
       const differs = new RegExp(`users differs from the export's \\(${word}.*declare or alter`);
-      expect(await scene.load(copy)).toEqual([expect.stringMatching(differs)]);
+      const warnings = await scene.load(copy);
+      expect(warnings).toEqual([expect.stringMatching(differs)]);
+      expect(warnings[0]!.includes('rows that have expired')).toBe(word === 'TTL');
       await declareTable(copy, { ...USERS, ttl: '1m', expiry: 'value', ...change });
       expect(await scene.load(copy)).toEqual([]);
     }),
