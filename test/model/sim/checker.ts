@@ -379,12 +379,13 @@ export class Checker {
         if (entry.kind === 'control') moments.push({ tso: entry.tso - 1n, nowMs: record.nowMs! });
       }
     }
-    // What is not committed is read as the files are now.
+    // What is not committed is read as the files are now. So is a row that its batch has written,
+    // unless that write was refused.
+    const current = (): Moment[] =>
+      turns(called.turn, answered.turn).flatMap((turn) => moments.map((one) => ({ ...one, turn })));
     const views = isUncommitted
-      ? turns(called.turn, answered.turn).flatMap((turn) =>
-          moments.map((one) => ({ ...one, turn })),
-        )
-      : moments;
+      ? current()
+      : [...moments, ...(record.followsWrite ? current() : [])];
     const where =
       tso === null ? `between ${called.readPoint} and ${answered.readPoint}` : `at ${tso}`;
     this.#compare(record, table, version, views, where);

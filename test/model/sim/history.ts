@@ -72,6 +72,8 @@ export interface ReadRecord {
   /** The moment it must show; null: one between call and answer. */
   readonly tso: bigint | null;
   readonly nowMs: number | null;
+  /** A batch's get after a write of its row, which reads as a writer does. */
+  followsWrite?: boolean;
   answered: Instant | null;
   /** One text a row. */
   rows: readonly string[];

@@ -180,6 +180,7 @@ export class WritingLife extends ShelvingLife {
     const operations = workload.batch();
     journal.note(() => `${step} ${table} batch ${show(operations)}`);
     const batchMs = server.reads.clock.followedMs();
+    const written = new Set<string>();
     const records = operations.map((operation) => {
       if ('get' in operation) {
         const read = {
@@ -187,10 +188,13 @@ export class WritingLife extends ShelvingLife {
           row: String(operation.get),
           options: operation.options ?? {},
         };
-        return this.recordRead(step, table, read, false);
+        const record = this.recordRead(step, table, read, false);
+        if (record !== null) record.followsWrite = written.has(read.row);
+        return record;
       }
       const mutations = 'mutateRow' in operation ? operation.mutations : [operation];
       const kind = 'mutateRow' in operation ? 'mutateRow' : Object.keys(operation)[0]!;
+      written.add(String(operation[kind]));
       const sharedMs = kind === 'put' || kind === 'delete' ? batchMs : null;
       const rest = { condition: null, batchMs: sharedMs, write: null };
       return this.intend(step, table, kind, mutations, rest);

@@ -9,6 +9,7 @@ test.each([
   { seed: 104537905, history: 'crashes while the clock is set back' },
   { seed: 29977906, history: "a lost change that repeats a dropped table's floor" },
   { seed: 90677654, history: 'an increment of a cell that the clock reaches before the commit' },
+  { seed: 100313095, history: "a batch's get after its writes, before a compaction's install" },
 ])('seed $seed passes: $history', { timeout: 300_000 }, async ({ seed }) => {
   const report = await new Simulation({ seed, steps: 1500 }).run();
   expect(report.steps).toBeGreaterThanOrEqual(1500);
