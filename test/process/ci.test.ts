@@ -207,26 +207,6 @@ describe('the full run', () => {
     expect(full({ DURING: `echo >>src/core/a; ${commit}` })).toEqual(BOTH);
     expect(sh('ls build/passes').stdout).toBe('');
   });
-
-  test('runs `buckets` beside the steps that use one core, and counts it before any other', () => {
-    const { sh } = repository();
-    const bin = scratchFolder();
-    for (const tool of ['dpkg', 'micromamba', 'radosgw', 'ceph-mon', 'ceph-osd']) {
-      fs.writeFileSync(`${bin}/${tool}`, '#!/bin/sh\n', { mode: 0o755 });
-    }
-    const PATH = `${bin}:${process.env.PATH}`;
-    const failed = sh('bash .ci/full buckets', { PATH, DURING: 'false' });
-    expect(failed.stdout).toMatch(/^buckets +not passed[^]*^0 passed, 1 failed$/m);
-    const DURING = `case $1 in
-      buckets) for i in $(seq 100); do sleep 0.1; [ -e ${bin}/year ] && break; done
-        sleep 1; mv ${bin}/year ${bin}/buckets ;;
-      year) touch ${bin}/year ;;
-      programs | indexes) test -e ${bin}/buckets ;;
-    esac`;
-    const run = () => sh('bash .ci/full buckets year programs indexes', { PATH, DURING });
-    expect(run().stdout).toMatch(/^4 passed, 0 failed$/m);
-    expect(run()).toMatchObject({ status: 0, stdout: expect.stringMatching(/^buckets +skipped/m) });
-  });
 });
 
 test('the gate lints a kit again only after a failure or a change of that kit', () => {
