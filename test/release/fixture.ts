@@ -16,6 +16,7 @@ export const COMMITS = {
   '0.7.0': '2c7b09eb',
   '0.8.0': 'ff094c17',
   '0.9.0': 'a3a2a9a6',
+  '0.10.0': '28a98993',
 };
 const RECORDED = readdirSync(import.meta.dirname).flatMap(
   (name) => /^data-(.+)\.json\.gz$/.exec(name)?.[1] ?? [],

@@ -18,41 +18,63 @@ async function hold(root: string, how: string) {
   return { cwd, count: () => ask(`db.table('t').count()`) };
 }
 
-const refusal = {
-  code: 'UnsupportedOperationException',
-  message: expect.stringContaining('0.9.0 or earlier'),
-};
+async function exercise(db) {
+  const table = db.table('t');
+  await table.put('b', { 'f:n': 1n });
+  await table.batch([{ increment: 'b', amounts: { 'f:n': 2n } }, { delete: 'a' }]);
+  await db.transact(async (tx) => {
+    const row = await tx.table('t').get('b');
+    tx.table('t').put('c', { 'f:n': 2n * row.int64('f:n') });
+  });
+  const rows = await table.scan().toArray();
+  expect(rows.map((row) => `${row.rowText}=${row.int64('f:n')}`)).toEqual(['b=3', 'c=6']);
+}
 
-test("its client and its caller are refused by this tree's server and holder", async () => {
-  await using server = await current.startServer({ port: 0 });
-  await expect(last.connect(`hbase+rpc://${server.addresses.rpc}`)).rejects.toMatchObject(refusal);
-  const { cwd, count } = await hold(ROOT, 'openShared');
-  const write = async () => {
-    await using db = await last.openShared(`${cwd}/db`);
-    await db.table('t').put('b', { 'f:q': 'bob' });
-  };
-  await expect(write()).rejects.toMatchObject(refusal);
-  expect(await count()).toBe(1);
+test("its client works on this tree's server", async () => {
+  await using connection = await current.open();
+  await connection.admin.createTable({ name: 't', families: ['f'] });
+  await using server = await current.startServer({ connection, port: 0 });
+  await using db = await last.connect(`hbase+rpc://${server.addresses.rpc}`);
+  await exercise(db);
 });
 
-test.each([
-  ['open', '0.9.0 or earlier'],
-  ['openShared', 'does not respond'],
-])("its commands fail beside this tree's %s", async (how, text) => {
+test("its client works on this tree's server with users, but only with credentials", async () => {
+  await using server = await current.startServer({
+    auth: { users: [{ name: 'a', password: 'b' }] },
+  });
+  await server.connection.admin.createTable({ name: 't', families: ['f'] });
+  const url = `hbase+rpc://${server.addresses.rpc}`;
+  await expect(last.connect(url)).rejects.toThrow('pass the option credentials');
+  await using db = await last.connect(url, { credentials: { user: 'a', password: 'b' } });
+  await exercise(db);
+});
+
+test("its caller works beside this tree's holder", async () => {
+  const { cwd } = await hold(ROOT, 'openShared');
+  await using db = await last.openShared(`${cwd}/db`);
+  await exercise(db);
+});
+
+test.each(['open', 'openShared'])("its commands work beside this tree's %s", async (how) => {
   const { cwd } = await hold(ROOT, how);
-  const ended = await runCommand(cwd, 'scan t --data db --timeout 2000', {}, LAST);
-  expect(ended).toEqual({ status: 1, stdout: '', stderr: expect.stringContaining(text) });
+  for (const [line, text] of [
+    ['scan t', 'ada'],
+    ['export t out', 't: 1 row(s)'],
+    ['backup create b', 'Created'],
+  ]) {
+    const ended = await runCommand(cwd, `${line} --data db`, {}, LAST);
+    expect(ended).toEqual({ status: 0, stdout: expect.stringContaining(text), stderr: '' });
+  }
 });
 
-test('its server and its holder name no protocol, and are refused before any change', async () => {
+test("this tree's client and caller work on its server and beside its holder", async () => {
   await using server = await last.startServer({ port: 0 });
-  await expect(current.connect(`hbase+rpc://${server.addresses.rpc}`)).rejects.toMatchObject(
-    refusal,
-  );
-  const { cwd, count } = await hold(LAST, 'openShared');
-  await expect(current.openShared(`${cwd}/db`)).rejects.toMatchObject(refusal);
-  expect((await runCommand(cwd, 'put t b f:q bob --data db')).stderr).toEqual(refusal.message);
-  expect(await count()).toBe(1);
+  await server.connection.admin.createTable({ name: 't', families: ['f'] });
+  await using client = await current.connect(`hbase+rpc://${server.addresses.rpc}`);
+  await exercise(client);
+  const { cwd } = await hold(LAST, 'openShared');
+  await using caller = await current.openShared(`${cwd}/db`);
+  await exercise(caller);
 });
 
 test.each([
