@@ -36,9 +36,9 @@ jobs:
       - run: npm test
       - run: npx vitest run --dir test/slow
       - run: npx vitest run test/process/stored_data test/process/engine/ test/process/feed/ test/process/hfile/
-      - run: npx vitest run --dir test/model backup/ engine/ feed/ txn/
+      - run: npx vitest run --dir test/model backup/ engine/ feed/ two_phase/
 
-  # The gate on a push or pull request, and the full run on request.
+  # The gate on a push or pull request, and the release check on request.
   suites:
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ github.event_name == 'workflow_dispatch' && 360 || 45 }}

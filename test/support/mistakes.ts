@@ -17,7 +17,7 @@ process.emitWarning = (warning: string | Error, ...rest: unknown[]): void => {
 
 /** Makes the running test fail unless it warns of each of these mistakes. */
 export function expectMistakes(...codes: MistakeCode[]): void {
-  // The gate also runs the quick tests as production loads the library, without that check.
+  // The release check also runs these tests as production loads the library, without that check.
   for (const code of codes) if (isUnderTest() || !code.endsWith('_BESIDE_TX')) expected.add(code);
 }
 

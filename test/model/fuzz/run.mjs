@@ -9,7 +9,7 @@ import { build } from 'rolldown';
 
 const here = import.meta.dirname;
 const { values, positionals } = parseArgs({
-  options: { seconds: { type: 'string', default: '600' } },
+  options: { seconds: { type: 'string' } },
   allowPositionals: true,
 });
 process.chdir(path.join(here, '../../..'));
@@ -42,7 +42,10 @@ await build({
 });
 const { TARGETS } = createRequire(import.meta.url)(bundle);
 
-for (const name of positionals.length > 0 ? positionals : Object.keys(TARGETS)) {
+const names = positionals.length > 0 ? positionals : Object.keys(TARGETS);
+const budget = process.env.CELLAR_BUDGET_SECONDS ?? 600 * names.length;
+const seconds = values.seconds ?? Math.max(1, Math.floor(budget / names.length));
+for (const name of names) {
   if (!(name in TARGETS)) throw new Error(`${name} is none of ${Object.keys(TARGETS).join(', ')}`);
   const dir = path.join(here, 'dist', name);
   const corpus = path.join(dir, 'corpus');
@@ -54,7 +57,7 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(TARGETS)) 
   const output = openSync(log, 'w');
   const jazzerFlags = ['--disable_bug_detectors', '.*', '--timeout', '30000'];
   const fuzzerFlags = [
-    `-max_total_time=${values.seconds}`,
+    `-max_total_time=${seconds}`,
     `-artifact_prefix=${dir}/finding-`,
     '-print_final_stats=1',
     '-rss_limit_mb=3072',
