@@ -167,13 +167,13 @@ export class Result {
 
   /** The row key. */
   get row(): Uint8Array {
-    const at = this.#rowAt;
+    const at = this.#rowAt();
     return this.#range(at, u16(this.#buf, at - ROW_LENGTH_SIZE));
   }
 
   /** The row key as UTF-8 text. */
   get rowText(): string {
-    const at = this.#rowAt;
+    const at = this.#rowAt();
     return this.#text(at, u16(this.#buf, at - ROW_LENGTH_SIZE));
   }
 
@@ -295,7 +295,7 @@ export class Result {
 
   /** @internal The offset in `valuesIn` of the row key, which precedes all values. */
   get valuesFrom(): number {
-    return this.#shape === null ? this.#rowAt : this.entryAt + this.#rowOffset;
+    return this.#shape === null ? this.#rowAt() : this.entryAt + this.#rowOffset();
   }
 
   /** @internal The offset in `valuesIn` after the last value. */
@@ -330,22 +330,22 @@ export class Result {
 
   /** @internal The offset in `valuesIn` that the spans of an encoded result count from. */
   get entryAt(): number {
-    if (this.#lender === null) return this.#ownEntryAt;
+    if (this.#lender === null) return this.#ownEntryAt();
     return this.#words!.getInt32(this.#to - PLACE_SIZE, true);
   }
 
-  get #ownEntryAt(): number {
+  #ownEntryAt(): number {
     return this.#from + SPAN_SIZE * (1 + this.size);
   }
 
-  get #rowOffset(): number {
+  #rowOffset(): number {
     return spanAt(this.#words!.getInt32(this.#from, true));
   }
 
   /** The offset of the row key in `#buf`. Its length stands before it. */
-  get #rowAt(): number {
+  #rowAt(): number {
     if (this.#shape === null) return this.#from + PACKED_CELL_HEADER + ROW_AT;
-    return this.#ownEntryAt + this.#rowOffset;
+    return this.#ownEntryAt() + this.#rowOffset();
   }
 
   /** @internal The length of `packed`. */
@@ -357,7 +357,7 @@ export class Result {
   #pack(): void {
     if (this.#shape === null) return;
     const { valuesIn, valuesWords, entryAt, valuesTo } = this;
-    const format = this.#buf[this.#ownEntryAt]!;
+    const format = this.#buf[this.#ownEntryAt()]!;
     const row = new PlainRow();
     const packed = new PackedRoom(this.#packedBytes);
     let entryEnd = valuesTo;
@@ -403,7 +403,7 @@ export class Result {
   #valueOfSpan(index: number): number {
     const span = this.#words!.getInt32(this.#from + SPAN_SIZE * (1 + index), true);
     this.#valueLength = spanLength(span);
-    return this.#ownEntryAt + spanAt(span);
+    return this.#ownEntryAt() + spanAt(span);
   }
 
   #findEightBytes(column: Column): number {

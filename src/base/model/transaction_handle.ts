@@ -66,7 +66,7 @@ export class TransactionHandle implements Transaction {
     return this.#txnId;
   }
 
-  get #name(): TransactionName {
+  #buildName(): TransactionName {
     const { label, namespace } = this.#options;
     return {
       label,
@@ -88,33 +88,33 @@ export class TransactionHandle implements Transaction {
   ): Promise<LoadResult> {
     const number = options.seq ?? this.#nextSeq;
     this.#nextSeq = Math.max(this.#nextSeq, number + 1);
-    return this.#transactions.load(this.#name, number, operations, options);
+    return this.#transactions.load(this.#buildName(), number, operations, options);
   }
 
   get(table: string, row: Bytes, options?: ReadOptions): Promise<Result | null> {
     const args = copyArgument([row, options] as const);
-    return this.#transactions.read(this.#name, table, (view) => view.get(...args));
+    return this.#transactions.read(this.#buildName(), table, (view) => view.get(...args));
   }
 
   scan(table: string, options?: ScanOptions): Promise<Result[]> {
     const kept = copyArgument(options);
-    return this.#transactions.read(this.#name, table, (view) => view.scan(kept));
+    return this.#transactions.read(this.#buildName(), table, (view) => view.scan(kept));
   }
 
   prepare(options?: PrepareOptions): Promise<TransactionAnswer> {
-    return this.#transactions.prepare(this.#name, options);
+    return this.#transactions.prepare(this.#buildName(), options);
   }
 
   commit(options?: CommitRequestOptions): Promise<TransactionAnswer> {
-    return this.#transactions.commit(this.#name, options);
+    return this.#transactions.commit(this.#buildName(), options);
   }
 
   rollback(options?: RollbackOptions): Promise<RollbackAnswer> {
-    return this.#transactions.rollback(this.#name, options);
+    return this.#transactions.rollback(this.#buildName(), options);
   }
 
   async status(surplus?: unknown): Promise<TransactionStatus> {
     refuseOptions('status', surplus);
-    return this.#transactions.status(this.#name);
+    return this.#transactions.status(this.#buildName());
   }
 }

@@ -200,7 +200,7 @@ class Feed {
     return joinHalves(durableHigh, durableLow);
   }
 
-  get #isStopped(): boolean {
+  #isStopped(): boolean {
     return this.#signal.aborted;
   }
 
@@ -210,7 +210,7 @@ class Feed {
   ): AsyncGenerator<Change, void, void> {
     let pending: LogRecord | null = null;
     const select = selectRows(this.#options);
-    while (!this.#isStopped && this.#next < this.#to) {
+    while (!this.#isStopped() && this.#next < this.#to) {
       const { version } = this.#engine.followers;
       const durable = this.#durable();
       const record: LogRecord | null = pending ?? (await this.#records.next(this.#next));
@@ -243,7 +243,7 @@ class Feed {
       // The commits of other tables must not silence a follower's heartbeat.
       if (this.#isFollowing && this.#isHeartbeatDue()) yield this.#heartbeat(tso);
     }
-    if (!this.#isStopped) yield { kind: 'watermark', tso: this.#ended() };
+    if (!this.#isStopped()) yield { kind: 'watermark', tso: this.#ended() };
   }
 
   /** Commits that skipped the log are named by the next record, which may lie beyond the window. */

@@ -88,7 +88,7 @@ export class DataBlockBuilder {
 
   /** Bytes of encoded cells so far, as HBase counts them for closing a block. */
   get encodedSize(): number {
-    return this.length - this.#headSize + 4 * this.#rowsAt.length;
+    return this.length - this.#headSize() + 4 * this.#rowsAt.length;
   }
 
   get isEncoded(): boolean {
@@ -96,13 +96,13 @@ export class DataBlockBuilder {
   }
 
   /** Encoding id, and for the delta encodings the plain size, stand before the cells. */
-  get #headSize(): number {
+  #headSize(): number {
     if (this.#encoding === 'NONE') return 0;
     return this.#encoding === 'ROW_INDEX_V1' ? 2 : 6;
   }
 
   reset(): void {
-    this.length = this.#headSize;
+    this.length = this.#headSize();
     this.cellCount = 0;
     this.plainSize = 0;
     this.#previous.exists = false;

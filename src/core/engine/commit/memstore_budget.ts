@@ -86,7 +86,7 @@ export class MemstoreBudget {
       clock: env.clock,
       timers: env.timers,
       timeoutMs: limits.busyTimeoutMs,
-      isFlushing: () => this.#isFlushing,
+      isFlushing: () => this.#isFlushing(),
     });
   }
 
@@ -99,7 +99,7 @@ export class MemstoreBudget {
     pool.members.add(this);
   }
 
-  get #isFlushing(): boolean {
+  #isFlushing(): boolean {
     const { lastFailure, runningCount } = this.#flushes().flusher;
     return lastFailure === null && runningCount > 0;
   }
@@ -113,7 +113,7 @@ export class MemstoreBudget {
   shed(): boolean {
     const flushes = this.#flushes();
     if (flushes.flusher.runningCount === 0) flushes.shed();
-    return this.#isFlushing;
+    return this.#isFlushing();
   }
 
   /** Bytes of all memstores, indexes included. */

@@ -102,7 +102,7 @@ export class GroupCommit {
     return entries;
   }
 
-  get #isOffered(): boolean {
+  #isOffered(): boolean {
     return this.#engine.head.isOffered(this.#snapshot.offerId);
   }
 
@@ -115,7 +115,7 @@ export class GroupCommit {
       if (!table) throw malformedPacked(`no table has the id ${tableId}`);
       return catalog.writable(checkUserTable(table.name));
     };
-    const tables = this.#isOffered ? member.uses.map(tableOf) : [];
+    const tables = this.#isOffered() ? member.uses.map(tableOf) : [];
     const size = bytes.length;
     return {
       member,
@@ -142,7 +142,7 @@ export class GroupCommit {
   }
 
   #findLoss({ member, tables, conflicts }: Entry): Verdict {
-    if (!this.#isOffered) return 'stale';
+    if (!this.#isOffered()) return 'stale';
     // A change that holds the write barrier may have its TSO, and not yet have installed its files.
     if (tables.some(({ gate }) => gate !== null)) return 'stale';
     if (conflicts !== null) return 'conflict';

@@ -53,7 +53,7 @@ export class PageWarmer {
   noteWait(): void {
     if (++this.#waits <= WAITS_MIN) return;
     this.#allowedBytes += BYTES_PER_WAIT;
-    if (!this.#isReading && this.#budget.reads < READS_MAX && this.#isDue) void this.#run();
+    if (!this.#isReading && this.#budget.reads < READS_MAX && this.#isDue()) void this.#run();
   }
 
   /** Idempotent. */
@@ -62,7 +62,7 @@ export class PageWarmer {
     this.#sizeBytes = this.#readBytes = 0;
   }
 
-  get #isDue(): boolean {
+  #isDue(): boolean {
     return (
       this.#readBytes < Math.min(this.#allowedBytes, this.#sizeBytes) && this.#budget.bytesLeft > 0
     );
@@ -72,7 +72,7 @@ export class PageWarmer {
     const budget = this.#budget;
     this.#isReading = true;
     budget.reads++;
-    while (this.#isDue) {
+    while (this.#isDue()) {
       const at = this.#readBytes;
       this.#readBytes += STEP_BYTES;
       budget.bytesLeft -= STEP_BYTES;

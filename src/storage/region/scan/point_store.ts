@@ -112,7 +112,7 @@ export class PointStore {
     if (!isResumed || !this.#isInRow) {
       const found = isResumed ? this.#seek() : this.#find(spec, nowMs);
       if (isResumed && found === READY && this.#takeLoaded(batch, spec, moment)) return READY;
-      isRefused = found === READY && passesKey?.(this.#firstCell) === false;
+      isRefused = found === READY && passesKey?.(this.#firstCell()) === false;
       this.#isInRow = found === READY && !isRefused;
       if (found === WAIT) return WAIT;
       if (this.#isInRow) this.#startRow(spec, high, low, nowMs);
@@ -206,7 +206,7 @@ export class PointStore {
     return this.#seek();
   }
 
-  get #firstCell(): CellView {
+  #firstCell(): CellView {
     return this.#usesCursors ? this.scanner.source.cell : this.scanner.runs.cell;
   }
 
