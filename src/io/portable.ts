@@ -22,12 +22,9 @@ export async function syncFile(fs: FileSystem, path: string): Promise<void> {
 }
 
 async function syncAs(fs: FileSystem, path: string, mode: OpenMode): Promise<void> {
-  const handle = await fs.open(path, mode);
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await using handle = await fs.open(path, mode);
+  await handle.sync();
+  await handle.close();
 }
 
 /**
@@ -54,14 +51,11 @@ export async function linkOrCopy(fs: FileSystem, from: string, to: string): Prom
 
 /** Gives a file this content, atomically and durably, by way of `<path>.new`. Throws IoException. */
 export async function replaceFile(fs: FileSystem, path: string, bytes: Uint8Array): Promise<void> {
-  const handle = await fs.open(`${path}.new`, 'write');
-  try {
-    await handle.truncate(0);
-    await handle.write(bytes, 0);
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await using handle = await fs.open(`${path}.new`, 'write');
+  await handle.truncate(0);
+  await handle.write(bytes, 0);
+  await handle.sync();
+  await handle.close();
   await fs.rename(`${path}.new`, path);
   await fs.syncFolder(parentOf(path));
 }

@@ -1,5 +1,5 @@
 /** Reads files around the sectors that the disk cannot read, for checks and repairs. */
-import type { FileHandle, FileSystem } from './env.ts';
+import { closeQuietly, type FileHandle, type FileSystem } from './env.ts';
 import { isUnreadable } from './errors.ts';
 
 /** The page cache fails a whole page for one bad sector, so smaller reads save nothing. */
@@ -38,12 +38,8 @@ export function readingAround(fs: FileSystem, holes: Hole[] = []): FileSystem {
     }
   };
   const reading = async <T>(path: string, use: (file: FileHandle) => Promise<T>): Promise<T> => {
-    const file = await openToRead(path);
-    try {
-      return await use(file);
-    } finally {
-      await file.close();
-    }
+    await using file = await openToRead(path);
+    return await use(file);
   };
   return overriding(fs, {
     open: (path, mode) => (mode === 'read' ? openToRead(path) : fs.open(path, mode)),
@@ -66,16 +62,13 @@ async function readWhole(file: FileHandle): Promise<Uint8Array> {
 }
 
 async function copyTo(fs: FileSystem, file: FileHandle, path: string): Promise<void> {
-  const copy = await fs.open(path, 'write');
-  try {
-    await copy.truncate(0);
-    const buf = Buffer.alloc(COPY_BYTES);
-    for (let at = 0, size = await file.size(); at < size; at += COPY_BYTES) {
-      await copy.write(buf.subarray(0, await file.read(buf, at)), at);
-    }
-  } finally {
-    await copy.close();
+  await using copy = await fs.open(path, 'write');
+  await copy.truncate(0);
+  const buf = Buffer.alloc(COPY_BYTES);
+  for (let at = 0, size = await file.size(); at < size; at += COPY_BYTES) {
+    await copy.write(buf.subarray(0, await file.read(buf, at)), at);
   }
+  await copy.close();
 }
 
 /** A file that is open for reading. A read that fails is repeated page by page. */
@@ -147,5 +140,9 @@ class HoleReader implements FileHandle {
 
   close(): Promise<void> {
     return this.#file.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return closeQuietly(this);
   }
 }

@@ -128,12 +128,9 @@ export class ViewFs implements FileSystem {
 
   async copy(from: string, to: string): Promise<void> {
     if (!this.#isOwn(to)) throw this.#refuse(to);
-    const handle = await this.#memory.open(to, 'write');
-    try {
-      await handle.write(await this.readFile(from), 0);
-    } finally {
-      await handle.close();
-    }
+    await using handle = await this.#memory.open(to, 'write');
+    await handle.write(await this.readFile(from), 0);
+    await handle.close();
   }
 
   async remove(path: string): Promise<void> {

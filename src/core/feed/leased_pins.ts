@@ -34,15 +34,11 @@ export class LeasedPins {
     return engine.track(async () => {
       this.#checkCount();
       // Keeps the history until the manifest does.
-      const hold = engine.pins.hold(engine.past.floors.disposableForSpace(), options.owner);
-      try {
-        const tso = await engine.installer.commitControl({ kind: 'mark' }, () => []);
-        await engine.sync();
-        await engine.reads.reached(tso);
-        return await this.#write(tso, options);
-      } finally {
-        hold.release();
-      }
+      using _hold = engine.pins.hold(engine.past.floors.disposableForSpace(), options.owner);
+      const tso = await engine.installer.commitControl({ kind: 'mark' }, () => []);
+      await engine.sync();
+      await engine.reads.reached(tso);
+      return await this.#write(tso, options);
     });
   }
 
@@ -54,13 +50,9 @@ export class LeasedPins {
     const engine = this.#engine;
     return engine.track(async () => {
       const isPinned = this.#has(tso);
-      const hold = engine.pins.hold(tso, options.owner);
-      try {
-        if (!isPinned) await this.#checkRevivable(tso);
-        return await this.#write(tso, options);
-      } finally {
-        hold.release();
-      }
+      using _hold = engine.pins.hold(tso, options.owner);
+      if (!isPinned) await this.#checkRevivable(tso);
+      return await this.#write(tso, options);
     });
   }
 

@@ -14,16 +14,12 @@ type PositionState = 'present' | 'expired' | 'foreign';
 /** Looks for the record of a position. Throws CorruptionException and IoException. */
 export async function findPosition(engine: FeedHost, tso: bigint): Promise<PositionState> {
   if (engine.log === null) return 'expired';
-  const hold = engine.archive.hold(tso - 1n, 'a remote reader');
-  try {
-    await engine.archive.settled();
-    await engine.sync();
-    if ((await firstRecordFrom(engine, tso))?.tso === tso) return 'present';
-    const oldest = await firstRecordFrom(engine, 0n);
-    return oldest === null || (oldest.segment > 1 && oldest.tso > tso) ? 'expired' : 'foreign';
-  } finally {
-    hold.release();
-  }
+  using _hold = engine.archive.hold(tso - 1n, 'a remote reader');
+  await engine.archive.settled();
+  await engine.sync();
+  if ((await firstRecordFrom(engine, tso))?.tso === tso) return 'present';
+  const oldest = await firstRecordFrom(engine, 0n);
+  return oldest === null || (oldest.segment > 1 && oldest.tso > tso) ? 'expired' : 'foreign';
 }
 
 /** Returns the first record at or above the TSO; null if there is none. */

@@ -211,19 +211,17 @@ async function* cellsOf(
   const family = families.get(file.familyId) ?? `#${file.familyId}`;
   const stamp = readerStampOf(file);
   const path = engine.layout.resolve(file.path);
-  const reader = await HFileReader.open(engine.env.fs, path, new BlockCache(1 << 20), { stamp });
-  try {
-    const cursor = reader.cursor({ cacheBlocks: false, sequential: true });
-    let state = cursor.seekToFirst();
-    for (; state === WAIT; state = cursor.seekToFirst()) await cursor.load();
-    while (state === READY) {
-      const { block, at, length } = cursor.cell;
-      yield changeCell(block, at, length, table, family);
-      state = cursor.next();
-      for (; state === WAIT; state = cursor.next()) await cursor.load();
-    }
-    cursor.close();
-  } finally {
-    await reader.close();
+  await using reader = await HFileReader.open(engine.env.fs, path, new BlockCache(1 << 20), {
+    stamp,
+  });
+  const cursor = reader.cursor({ cacheBlocks: false, sequential: true });
+  let state = cursor.seekToFirst();
+  for (; state === WAIT; state = cursor.seekToFirst()) await cursor.load();
+  while (state === READY) {
+    const { block, at, length } = cursor.cell;
+    yield changeCell(block, at, length, table, family);
+    state = cursor.next();
+    for (; state === WAIT; state = cursor.next()) await cursor.load();
   }
+  cursor.close();
 }

@@ -69,11 +69,7 @@ export class TtlGuard {
     const timeRange = { max: former.expiredBelow };
     const spec = normalizeScan({ families: [former.family], timeRange, limit: 1, asOf });
     // The hold makes the feed's history readable beyond the retention of time-travel reads.
-    const hold = this.#engine.pins.hold(asOf, 'change feed');
-    try {
-      return (await this.#engine.reads.count(table, { spec, asOf })) > 0;
-    } finally {
-      hold.release();
-    }
+    using _hold = this.#engine.pins.hold(asOf, 'change feed');
+    return (await this.#engine.reads.count(table, { spec, asOf })) > 0;
   }
 }

@@ -16,7 +16,7 @@ import {
   writeSync,
 } from 'node:fs';
 import type { Stats } from 'node:fs';
-import type { FileHandle } from '../env.ts';
+import { closeQuietly, type FileHandle } from '../env.ts';
 import { IoException } from '../errors.ts';
 import type { Fence } from '../lock/held_lock.ts';
 import { FileCalls } from './calls.ts';
@@ -190,6 +190,10 @@ export class RealFileHandle implements FileHandle {
     await this.#calls.close(this.path, fd).catch((error: unknown) => {
       throw toIoException(error, 'close', this.path);
     });
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return closeQuietly(this);
   }
 
   #readRest(

@@ -4,7 +4,7 @@
  */
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import type { Stats } from 'node:fs';
-import type { FileHandle } from '../env.ts';
+import { closeQuietly, type FileHandle } from '../env.ts';
 import { FileNotFoundException, IoException } from '../errors.ts';
 import { systemCode, toIoException } from './errors.ts';
 import { RealFileHandle } from './handle.ts';
@@ -88,6 +88,10 @@ export class PooledFile implements FileHandle {
     this.#pool.closed(this);
     this.#stats = null;
     await this.#handle?.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return closeQuietly(this);
   }
 
   /** Closes the descriptor. Returns false if it is in use, or the file could not be reopened. */

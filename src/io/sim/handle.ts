@@ -1,5 +1,5 @@
 /** An open file of the simulated file system. */
-import type { FileHandle } from '../env.ts';
+import { closeQuietly, type FileHandle } from '../env.ts';
 import { IoException, ReadOnlyException } from '../errors.ts';
 import { faultError, type FsFault, type FsOpKind } from './faults.ts';
 import { SECTOR_SIZE, type SimFile } from './file.ts';
@@ -90,6 +90,10 @@ export class SimFileHandle implements FileHandle {
     if (!this.#isClosed) this.#disk.countHandle(this.#file, -1);
     this.#isClosed = true;
     while (this.#running.size > 0) await Promise.allSettled(this.#running);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return closeQuietly(this);
   }
 
   #readNow(fault: FsFault, buf: Uint8Array, at: number): number {

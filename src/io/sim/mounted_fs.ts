@@ -32,13 +32,10 @@ export function mountedFs(
     async copy(from, to) {
       if (at(from) === at(to)) return at(from).copy(from, to);
       const bytes = await at(from).readFile(from);
-      const handle = await at(to).open(to, 'write');
-      try {
-        await handle.truncate(0);
-        await handle.write(bytes, 0);
-      } finally {
-        await handle.close();
-      }
+      await using handle = await at(to).open(to, 'write');
+      await handle.truncate(0);
+      await handle.write(bytes, 0);
+      await handle.close();
     },
   };
 }

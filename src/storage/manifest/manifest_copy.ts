@@ -115,13 +115,10 @@ export class ManifestCopy {
   }
 
   async #append(record: Uint8Array, at: number, mustSync: boolean): Promise<void> {
-    const handle = await this.#fs.open(this.#path, 'write');
-    try {
-      await handle.write(record, at);
-      if (mustSync) await handle.sync();
-    } finally {
-      await handle.close();
-    }
+    await using handle = await this.#fs.open(this.#path, 'write');
+    await handle.write(record, at);
+    if (mustSync) await handle.sync();
+    await handle.close();
   }
 
   /**

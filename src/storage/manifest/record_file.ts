@@ -157,14 +157,11 @@ export async function writePointer(
   folder: string,
   file: RecordFile,
 ): Promise<void> {
-  const handle = await fs.open(`${folder}/${CURRENT_NEW}`, 'write');
-  try {
-    await handle.truncate(0);
-    await handle.write(encodeCurrent({ ...file.identity, syncedTo: file.syncedTo }), 0);
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await using handle = await fs.open(`${folder}/${CURRENT_NEW}`, 'write');
+  await handle.truncate(0);
+  await handle.write(encodeCurrent({ ...file.identity, syncedTo: file.syncedTo }), 0);
+  await handle.sync();
+  await handle.close();
 }
 
 /** Makes the prepared pointer CURRENT. If this throws, either file may be the current one after a crash. */

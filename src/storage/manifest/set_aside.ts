@@ -34,10 +34,7 @@ const folderOf = (path: string): string => path.slice(0, path.lastIndexOf('/'));
 /** Copies a file and syncs the copy. Throws IoException. */
 export async function copySynced(fs: FileSystem, from: string, to: string): Promise<void> {
   await fs.copy(from, to);
-  const handle = await fs.open(to, 'write');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await using handle = await fs.open(to, 'write');
+  await handle.sync();
+  await handle.close();
 }

@@ -519,22 +519,15 @@ class Recovery {
     const size = align8(segment.sizeBytes);
     // Not zeroed: only bytes that were read are looked at, and after a clean close those are few.
     if (this.#buf.length < size) this.#buf = new Uint8Array(Buffer.allocUnsafeSlow(size).buffer);
-    const handle = await this.#env.fs.open(segment.path, 'read');
-    try {
-      return from + (await handle.read(this.#buf.subarray(from, segment.sizeBytes), from));
-    } finally {
-      await handle.close();
-    }
+    await using handle = await this.#env.fs.open(segment.path, 'read');
+    return from + (await handle.read(this.#buf.subarray(from, segment.sizeBytes), from));
   }
 
   async #withFile(path: string, use: (handle: FileHandle) => Promise<unknown>): Promise<void> {
     if (this.#isDryRun) return;
-    const handle = await this.#env.fs.open(path, 'write');
-    try {
-      await use(handle);
-    } finally {
-      await handle.close();
-    }
+    await using handle = await this.#env.fs.open(path, 'write');
+    await use(handle);
+    await handle.close();
   }
 }
 

@@ -94,13 +94,9 @@ export async function raiseVersion({ handle }: OpenSegment): Promise<void> {
 
 /** Reads the first bytes of a segment, fewer if the file is shorter than a header. */
 export async function readHeaderBytes(fs: FileSystem, path: string): Promise<Uint8Array> {
-  const handle = await fs.open(path, 'read');
-  try {
-    const bytes = new Uint8Array(SEGMENT_HEADER_SIZE);
-    return bytes.subarray(0, await handle.read(bytes, 0));
-  } finally {
-    await handle.close();
-  }
+  await using handle = await fs.open(path, 'read');
+  const bytes = new Uint8Array(SEGMENT_HEADER_SIZE);
+  return bytes.subarray(0, await handle.read(bytes, 0));
 }
 
 /**
@@ -143,20 +139,17 @@ export async function createSegment(
   const path = segmentPath(dir, header.number);
   const made = spare ?? path.replace(/wal$/, 'new');
   try {
-    const handle = await fs.open(made, spare === null ? 'create' : 'write');
-    try {
-      const bytes = encodeSegmentHeader({ ...header, createdMs: env.clock.nowMs() });
-      await handle.write(bytes, 0);
-      let at = spare === null ? SEGMENT_HEADER_SIZE : sizeBytes;
-      do {
-        const to = Math.min(at + SYNC_STEP_BYTES, sizeBytes);
-        await writeZeros(handle, at, to);
-        await handle.sync();
-        at = to;
-      } while (at < sizeBytes);
-    } finally {
-      await handle.close();
-    }
+    await using handle = await fs.open(made, spare === null ? 'create' : 'write');
+    const bytes = encodeSegmentHeader({ ...header, createdMs: env.clock.nowMs() });
+    await handle.write(bytes, 0);
+    let at = spare === null ? SEGMENT_HEADER_SIZE : sizeBytes;
+    do {
+      const to = Math.min(at + SYNC_STEP_BYTES, sizeBytes);
+      await writeZeros(handle, at, to);
+      await handle.sync();
+      at = to;
+    } while (at < sizeBytes);
+    await handle.close();
     await fs.rename(made, path);
   } catch (error) {
     await fs.remove(made);

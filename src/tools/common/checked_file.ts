@@ -106,17 +106,13 @@ export class CheckedWriter {
 
 /** Reads a file in chunks, which the caller may keep. Throws FileNotFoundException. */
 export async function* chunksOf(env: Env, path: string): AsyncGenerator<Uint8Array> {
-  const handle = await env.fs.open(path, 'read');
-  try {
-    for (let at = 0; ;) {
-      const buf = Buffer.allocUnsafe(CHUNK_SIZE);
-      const length = await handle.read(buf, at);
-      if (length === 0) return;
-      at += length;
-      yield buf.subarray(0, length);
-    }
-  } finally {
-    await handle.close();
+  await using handle = await env.fs.open(path, 'read');
+  for (let at = 0; ;) {
+    const buf = Buffer.allocUnsafe(CHUNK_SIZE);
+    const length = await handle.read(buf, at);
+    if (length === 0) return;
+    at += length;
+    yield buf.subarray(0, length);
   }
 }
 

@@ -77,16 +77,12 @@ export function inspectJob(input: InspectInput): Job<InspectInput, Inspection> {
 
 /** The job's entry point on the worker. */
 export async function inspect(input: InspectInput, env: Env): Promise<Inspection> {
-  const reader = await HFileReader.open(env.fs, input.path, new BlockCache(1 << 20));
-  try {
-    const source = reader.cursor({ cacheBlocks: false, sequential: true });
-    const inspector = new Inspector(input);
-    const fault = await walk(source, inspector);
-    const { hasTags } = reader.properties;
-    return { fault, sizeBytes: reader.sizeBytes, hasTags, ...inspector.findings() };
-  } finally {
-    await reader.close();
-  }
+  await using reader = await HFileReader.open(env.fs, input.path, new BlockCache(1 << 20));
+  const source = reader.cursor({ cacheBlocks: false, sequential: true });
+  const inspector = new Inspector(input);
+  const fault = await walk(source, inspector);
+  const { hasTags } = reader.properties;
+  return { fault, sizeBytes: reader.sizeBytes, hasTags, ...inspector.findings() };
 }
 
 async function walk(source: CellSource, inspector: Inspector): Promise<string | null> {

@@ -235,21 +235,17 @@ export class Vacuum {
     const from = archive.chainsNeedAbove();
     if (from === null || log === null) return null;
     const options = { fromHigh: highOf(from), fromLow: lowOf(from), writer: log };
-    const hold = archive.hold(from, 'vacuum');
-    try {
-      await using reader = new LogReader(env, [layout.archivedWal, layout.wal], options);
-      const { record } = reader;
-      const end = this.#deps.readPoint.appliedTso;
-      while (await reader.nextBatch()) {
-        while (reader.next()) {
-          if (record.hasSkipped && record.skippedLast > from) return record.skippedFirst;
-          if (record.tso > end) return null;
-        }
+    using _hold = archive.hold(from, 'vacuum');
+    await using reader = new LogReader(env, [layout.archivedWal, layout.wal], options);
+    const { record } = reader;
+    const end = this.#deps.readPoint.appliedTso;
+    while (await reader.nextBatch()) {
+      while (reader.next()) {
+        if (record.hasSkipped && record.skippedLast > from) return record.skippedFirst;
+        if (record.tso > end) return null;
       }
-      return null;
-    } finally {
-      hold.release();
     }
+    return null;
   }
 
   /** Returns the files in the tables' folders, and those that the tables have in other folders. */

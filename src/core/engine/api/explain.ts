@@ -108,15 +108,11 @@ class Explainer {
     const moment = await reads.moment(spec, request.asOf);
     const table = reads.table(tableName, spec);
     for (const { family } of spec.families ?? []) table.familyIndex(family);
-    const hold = reads.hold(moment);
-    try {
-      const region = table.regionOf(row);
-      const tally = new RegionCounters(region);
-      this.#read.push(tally);
-      await this.#readRow(table, tally, row, spec, moment);
-    } finally {
-      hold.release();
-    }
+    using _hold = reads.hold(moment);
+    const region = table.regionOf(row);
+    const tally = new RegionCounters(region);
+    this.#read.push(tally);
+    await this.#readRow(table, tally, row, spec, moment);
     return this.#explanation('get', table, moment, () => 'key range');
   }
 
@@ -125,22 +121,18 @@ class Explainer {
     const spec = prepareScan(request.spec);
     const moment = await reads.moment(spec, request.asOf);
     const table = reads.table(tableName, spec);
-    const hold = reads.hold(moment);
+    using hold = reads.hold(moment);
     let rowsLeft = spec.limit;
-    try {
-      const walk = new RegionWalk(table, spec);
-      while (rowsLeft > 0) {
-        const step = walk.next();
-        if (step === null) break;
-        reads.renewHold(table, hold);
-        const { region, from, to } = step;
-        const tally = new RegionCounters(region);
-        const part = { ...spec, from, to, limit: rowsLeft };
-        if (await this.#readRegion(table, region, part, moment, tally)) this.#read.push(tally);
-        rowsLeft -= tally.rowsReturned;
-      }
-    } finally {
-      hold.release();
+    const walk = new RegionWalk(table, spec);
+    while (rowsLeft > 0) {
+      const step = walk.next();
+      if (step === null) break;
+      reads.renewHold(table, hold);
+      const { region, from, to } = step;
+      const tally = new RegionCounters(region);
+      const part = { ...spec, from, to, limit: rowsLeft };
+      if (await this.#readRegion(table, region, part, moment, tally)) this.#read.push(tally);
+      rowsLeft -= tally.rowsReturned;
     }
     return this.#explanation('scan', table, moment, (region) =>
       overlaps(region, spec) ? 'limit' : 'key range',

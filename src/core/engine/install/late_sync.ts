@@ -142,12 +142,9 @@ export class LateSyncs {
     const { fs } = this.#env;
     // The file may have been deleted since, by a drop that kept no history.
     if ((await fs.stat(path)) === null) return;
-    const handle = await fs.open(path, 'write');
-    try {
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
+    await using handle = await fs.open(path, 'write');
+    await handle.sync();
+    await handle.close();
     await fs.syncFolder(path.slice(0, path.lastIndexOf('/')));
   }
 

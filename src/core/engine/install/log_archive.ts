@@ -55,7 +55,7 @@ export interface LogNeed {
   readonly owner: string;
 }
 
-export interface ArchiveHold {
+export interface ArchiveHold extends Disposable {
   /** Raises the TSO above which the WAL is kept. */
   advance(tso: bigint): void;
   /** Idempotent. */
@@ -108,10 +108,9 @@ export class LogArchive {
   hold(tso: bigint, owner: string): ArchiveHold {
     const held = { tso, owner };
     this.#holds.add(held);
-    return {
-      advance: (to) => void (held.tso = to > held.tso ? to : held.tso),
-      release: () => void this.#holds.delete(held),
-    };
+    const release = (): void => void this.#holds.delete(held);
+    const advance = (to: bigint): void => void (held.tso = to > held.tso ? to : held.tso);
+    return { advance, release, [Symbol.dispose]: release };
   }
 
   /** Returns all consumers that need the WAL. */

@@ -68,13 +68,9 @@ export async function sweepStoreFiles(
 }
 
 async function endsWithTrailer(fs: FileSystem, path: string): Promise<boolean> {
-  const handle = await fs.open(path, 'read');
-  try {
-    const at = (await handle.size()) - TRAILER_SIZE;
-    const magic = Buffer.alloc(TRAILER_MAGIC.length);
-    if (at >= 0) await handle.read(magic, at);
-    return magic.toString('latin1') === TRAILER_MAGIC;
-  } finally {
-    await handle.close();
-  }
+  await using handle = await fs.open(path, 'read');
+  const at = (await handle.size()) - TRAILER_SIZE;
+  const magic = Buffer.alloc(TRAILER_MAGIC.length);
+  if (at >= 0) await handle.read(magic, at);
+  return magic.toString('latin1') === TRAILER_MAGIC;
 }

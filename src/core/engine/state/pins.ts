@@ -67,6 +67,10 @@ export class PastHold {
   release(): void {
     this.#holds.delete(this);
   }
+
+  [Symbol.dispose](): void {
+    this.release();
+  }
 }
 
 /** The oldest TSO that must stay readable, and its holder. */

@@ -92,12 +92,9 @@ async function extend(
     const at = (await fs.stat(path))?.sizeBytes ?? 0;
     if (at >= sizeBytes) return null;
     await fs.ensureFolder(layout.tmp);
-    const handle = await fs.open(path, 'write');
-    try {
-      await handle.write(noise(sizeBytes - at), at);
-    } finally {
-      await handle.close();
-    }
+    await using handle = await fs.open(path, 'write');
+    await handle.write(noise(sizeBytes - at), at);
+    await handle.close();
     return null;
   } catch (error) {
     if (error instanceof IoException) return error;

@@ -349,20 +349,16 @@ export async function digestFiles(input: DigestInput, env: Env): Promise<DigestO
   let cells = 0;
   const files: { tableId: number; familyId: number; crc: number }[] = [];
   for (const { tableId, familyId, path } of input.files) {
-    const reader = await HFileReader.open(env.fs, path, new BlockCache(1 << 20));
-    try {
-      let crc = 0;
-      const source = reader.cursor({ cacheBlocks: false, sequential: true });
-      await forEachCell(source, ({ block, at, length }) => {
-        cells++;
-        crc = crc32c(block, at, length, crc);
-        return null;
-      });
-      source.close();
-      files.push({ tableId, familyId, crc });
-    } finally {
-      await reader.close();
-    }
+    await using reader = await HFileReader.open(env.fs, path, new BlockCache(1 << 20));
+    let crc = 0;
+    const source = reader.cursor({ cacheBlocks: false, sequential: true });
+    await forEachCell(source, ({ block, at, length }) => {
+      cells++;
+      crc = crc32c(block, at, length, crc);
+      return null;
+    });
+    source.close();
+    files.push({ tableId, familyId, crc });
   }
   return { cells, crc: crcOfFiles(files) };
 }

@@ -19,30 +19,26 @@ export async function copyRows(
   to: FileLocation,
   rows: RowRange,
 ): Promise<boolean> {
-  const reader = await HFileReader.open(from.fs, from.path, new BlockCache(0));
-  try {
-    const { hasTags, encoding, bloomType, bloomPrefixLength, createdMs } = reader.properties;
-    const options = {
-      createdMs: Number(createdMs ?? 0),
-      encoding: encodingNamed(encoding) ?? 'NONE',
-      compression: reader.compression,
-      hasTags,
-      bloomType,
-      bloomPrefixLength,
-      rows,
-    };
-    const cells = new BlockCells(reader.shape);
-    const written = await writeBlocks(to.fs, to.path, options, async (onBlock) => {
-      for await (const leaf of indexedBlocks(reader)) {
-        for (const block of leaf) {
-          const stored = await reader.readInto(Buffer.allocUnsafe(block.sizeOnDisk), block.offset);
-          loadIndexed(reader, block, stored, cells);
-          await onBlock(cells);
-        }
+  await using reader = await HFileReader.open(from.fs, from.path, new BlockCache(0));
+  const { hasTags, encoding, bloomType, bloomPrefixLength, createdMs } = reader.properties;
+  const options = {
+    createdMs: Number(createdMs ?? 0),
+    encoding: encodingNamed(encoding) ?? 'NONE',
+    compression: reader.compression,
+    hasTags,
+    bloomType,
+    bloomPrefixLength,
+    rows,
+  };
+  const cells = new BlockCells(reader.shape);
+  const written = await writeBlocks(to.fs, to.path, options, async (onBlock) => {
+    for await (const leaf of indexedBlocks(reader)) {
+      for (const block of leaf) {
+        const stored = await reader.readInto(Buffer.allocUnsafe(block.sizeOnDisk), block.offset);
+        loadIndexed(reader, block, stored, cells);
+        await onBlock(cells);
       }
-    });
-    return written !== null;
-  } finally {
-    await reader.close();
-  }
+    }
+  });
+  return written !== null;
 }

@@ -1,6 +1,6 @@
 /** Takes a checkpoint of a running store's tables and transactions, for full backups and forks. */
 import { joinHalves } from '../../../base/cell/index.ts';
-import type { Capture, StoreParts } from '../../../core/engine/index.ts';
+import type { Capture, PastHold, StoreParts } from '../../../core/engine/index.ts';
 import type { Edit } from '../../../storage/manifest/index.ts';
 import { SYSTEM_NAMESPACE, parseTableName } from '../../../base/model/index.ts';
 import { LEDGER_TABLE } from '../../../core/two_phase/index.ts';
@@ -39,7 +39,7 @@ export function tableNames(engine: StoreParts, wanted: readonly string[] | null)
 }
 
 /** Keeps every TSO from now on readable until the release, whatever the retention. */
-export function holdHistory({ pins, readPoint }: StoreParts, owner: string): { release(): void } {
+export function holdHistory({ pins, readPoint }: StoreParts, owner: string): PastHold {
   return pins.hold(joinHalves(readPoint.high, readPoint.low), owner, Infinity);
 }
 

@@ -5,7 +5,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import type { RegionServer } from '../../../core/engine/index.ts';
-import { BucketException, IoException, overriding } from '../../../io/index.ts';
+import { BucketException, closeQuietly, IoException, overriding } from '../../../io/index.ts';
 import type { Bucket, Env, FileHandle, FileSystem } from '../../../io/index.ts';
 import type { FolderLock, LockNote } from '../../../io/index.ts';
 import { type FollowLinks, PinnedFolder } from '../../../storage/manifest/index.ts';
@@ -216,6 +216,9 @@ export class TargetIo {
 
   #guardHandle(handle: FileHandle, guard: Guard): FileHandle {
     const { path } = handle;
+    // A disposer after a close that hung must not wait for the disk again.
+    let closing: Promise<void> | undefined;
+    const close = (): Promise<void> => (closing ??= this.#free(guard, path, () => handle.close()));
     return {
       path,
       read: (buf, at) => guard(path, () => handle.read(buf, at)),
@@ -223,7 +226,8 @@ export class TargetIo {
       sync: () => guard(path, () => handle.sync()),
       truncate: (sizeBytes) => guard(path, () => handle.truncate(sizeBytes)),
       size: () => guard(path, () => handle.size()),
-      close: () => this.#free(guard, path, () => handle.close()),
+      close,
+      [Symbol.asyncDispose]: () => closeQuietly({ close }),
       readSync: (buf, at) => handle.readSync(buf, at),
       writeSync: (data, at) => handle.writeSync(data, at),
       syncSync: () => handle.syncSync(),

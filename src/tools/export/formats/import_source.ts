@@ -132,17 +132,13 @@ const HFILE_TRAILER = 4;
 async function formatOf(env: Env, path: string): Promise<ExportFormat> {
   if (/\.(jsonl|ndjson)(\.gz)?$/i.test(path)) return 'jsonl';
   if (/\.[ct]sv(\.gz)?$/i.test(path)) return 'csv';
-  const handle = await env.fs.open(path, 'read');
-  try {
-    const head = new Uint8Array(4);
-    await handle.read(head, 0);
-    if (Buffer.from(head).toString('latin1') === 'SEQ\x06') return 'sequencefile';
-    const tail = new Uint8Array(HFILE_TRAILER);
-    await handle.read(tail, Math.max(0, (await handle.size()) - HFILE_TRAILER));
-    if ((tail[3] === 2 || tail[3] === 3) && tail[1] === 0 && tail[2] === 0) return 'hfile';
-  } finally {
-    await handle.close();
-  }
+  await using handle = await env.fs.open(path, 'read');
+  const head = new Uint8Array(4);
+  await handle.read(head, 0);
+  if (Buffer.from(head).toString('latin1') === 'SEQ\x06') return 'sequencefile';
+  const tail = new Uint8Array(HFILE_TRAILER);
+  await handle.read(tail, Math.max(0, (await handle.size()) - HFILE_TRAILER));
+  if ((tail[3] === 2 || tail[3] === 3) && tail[1] === 0 && tail[2] === 0) return 'hfile';
   throw new ExportFormatException(`${path} is not a SequenceFile, HFile, .jsonl or .csv`);
 }
 
@@ -196,25 +192,21 @@ async function* hfileCells(
   path: string,
   rows: RowRange | undefined,
 ): AsyncGenerator<Uint8Array> {
-  const reader = await HFileReader.open(env.fs, path, new BlockCache(1 << 20));
-  try {
-    const source = reader.cursor({ cacheBlocks: false, sequential: true });
-    const piece = new BlockBuilder();
-    // Written after the newest of equal keys, an older one would replace it.
-    const isFirst = firstOfKeys();
-    let state = source.seekToFirst();
-    for (; state === WAIT; state = source.seekToFirst()) await source.load();
-    while (state === READY) {
-      const { cell } = source;
-      if (isFirst(cell) && (rows === undefined || isInRange(cell, rows))) {
-        piece.add(cell.block.subarray(cell.at, cell.at + bareLength(cell)));
-      }
-      if (piece.at >= PIECE_SIZE) yield piece.take();
-      state = source.next();
-      for (; state === WAIT; state = source.next()) await source.load();
+  await using reader = await HFileReader.open(env.fs, path, new BlockCache(1 << 20));
+  const source = reader.cursor({ cacheBlocks: false, sequential: true });
+  const piece = new BlockBuilder();
+  // Written after the newest of equal keys, an older one would replace it.
+  const isFirst = firstOfKeys();
+  let state = source.seekToFirst();
+  for (; state === WAIT; state = source.seekToFirst()) await source.load();
+  while (state === READY) {
+    const { cell } = source;
+    if (isFirst(cell) && (rows === undefined || isInRange(cell, rows))) {
+      piece.add(cell.block.subarray(cell.at, cell.at + bareLength(cell)));
     }
-    yield piece.take();
-  } finally {
-    await reader.close();
+    if (piece.at >= PIECE_SIZE) yield piece.take();
+    state = source.next();
+    for (; state === WAIT; state = source.next()) await source.load();
   }
+  yield piece.take();
 }

@@ -202,24 +202,20 @@ async function readHeader(input: Input): Promise<Header> {
 
 /** The records of a file in order, many at a time. Throws CorruptionException for whatever is no whole SequenceFile of HBase's Export. */
 export async function* readSequenceFile(env: Env, path: string): AsyncGenerator<SequenceRecord[]> {
-  const handle = await env.fs.open(path, 'read');
-  try {
-    const input = new Input(handle, await handle.size());
-    const header = await readHeader(input);
-    while (!(await input.isAtEnd())) {
-      const offset = input.offset;
-      const length = await input.u32();
-      if (length === SYNC_ESCAPE) await checkSync(input, header);
-      if (header.byBlocks) {
-        if (length !== SYNC_ESCAPE) throw input.fault('a block without a sync mark');
-        yield await readBlock(input, header, offset);
-      } else if (length !== SYNC_ESCAPE) {
-        const first = await readRecord(input, header, offset, length);
-        yield header.codec === null ? [first, ...input.takeRecords()] : [first];
-      }
+  await using handle = await env.fs.open(path, 'read');
+  const input = new Input(handle, await handle.size());
+  const header = await readHeader(input);
+  while (!(await input.isAtEnd())) {
+    const offset = input.offset;
+    const length = await input.u32();
+    if (length === SYNC_ESCAPE) await checkSync(input, header);
+    if (header.byBlocks) {
+      if (length !== SYNC_ESCAPE) throw input.fault('a block without a sync mark');
+      yield await readBlock(input, header, offset);
+    } else if (length !== SYNC_ESCAPE) {
+      const first = await readRecord(input, header, offset, length);
+      yield header.codec === null ? [first, ...input.takeRecords()] : [first];
     }
-  } finally {
-    await handle.close();
   }
 }
 

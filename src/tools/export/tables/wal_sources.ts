@@ -154,13 +154,9 @@ export async function withLogSource<T>(
     path.resolve(await resolvePlace(env.fs, dir));
   if (target !== null && (await placeOf(target.layout.dir)) === (await placeOf(src))) {
     await target.sync();
-    const hold = target.archive.hold(0n, 'wal replay');
-    try {
-      await target.archive.settled();
-      return await work(logOfServer(target));
-    } finally {
-      hold.release();
-    }
+    using _hold = target.archive.hold(0n, 'wal replay');
+    await target.archive.settled();
+    return await work(logOfServer(target));
   }
   const view = await openReadOnly(env, src);
   try {

@@ -47,6 +47,7 @@ function counting(): { readonly env: Env; readonly cost: Cost } {
     truncate: (size) => handle.truncate(size),
     size: () => handle.size(),
     close: () => handle.close(),
+    [Symbol.asyncDispose]: () => handle[Symbol.asyncDispose](),
   });
   const fs = new Proxy(base.fs, {
     get(target, name) {
