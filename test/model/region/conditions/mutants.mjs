@@ -99,7 +99,7 @@ export const CONDITION_MUTANTS = [
   {
     name: 'conditions: a wide row that fails ends the scan',
     file: 'src/storage/region/scan/rows/row_scanner.ts',
-    from: '&& cells.rowsScanned < this.#scannedMax',
+    from: '&& cells.rowsScanned < this.#scannedMax()',
     to: '',
   },
   {
