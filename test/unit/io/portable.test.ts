@@ -2,9 +2,12 @@
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import {
+  DiskFullException,
+  IoException,
   isAbsolutePath,
   linkOrCopy,
   parentOf,
+  replaceFile,
   seeded,
   SimFs,
   syncFile,
@@ -87,4 +90,27 @@ test("an error of another realm is recognised, as Node's are under Jest", () => 
     code: 'FileNotFoundException',
     message: 'cannot open /f: gone',
   });
+});
+
+test.each([
+  { name: 'the close fails', isFull: false, want: 'cannot close' },
+  { name: 'a write and the close fail', isFull: true, want: 'no space' },
+])('replaceFile throws the first error and keeps the file if $name', async ({ isFull, want }) => {
+  const fs = new SimFs({ random: seeded(1) });
+  fs.plant('/file', Buffer.from('old'));
+  const open = fs.open.bind(fs);
+  let closeCount = 0;
+  fs.open = async (path, mode) => {
+    const handle = await open(path, mode);
+    if (isFull) handle.write = () => Promise.reject(new DiskFullException('no space', path));
+    handle.close = async () => {
+      closeCount++;
+      throw new IoException('cannot close', path);
+    };
+    return handle;
+  };
+  const replacing = replaceFile(fs, '/file', Buffer.from('new'));
+  await expect(replacing).rejects.toMatchObject({ message: want, code: expect.any(String) });
+  expect(closeCount).toBeGreaterThan(0);
+  expect(Buffer.from(await fs.readFile('/file')).toString()).toBe('old');
 });
