@@ -71,7 +71,7 @@ export function rowsOfInterest(
   interest: RowInterest,
   signal: AbortSignal,
 ): Keys {
-  const feeds = FEEDS.get(db) ?? FEEDS.set(db, new Map()).get(db)!;
+  const feeds = FEEDS.getOrInsertComputed(db, () => new Map());
   const stop = new AbortController();
   // This checks the connection, and opens nothing until it is read.
   const touched = db.touchedRows(rows, stop.signal);
@@ -201,7 +201,7 @@ function testedColumns(members: Iterable<Member>): string[] {
   for (const { field, column } of [...members].flatMap(({ tests }) =>
     tests.map(({ part }) => part),
   ))
-    byField.set(field.column, (byField.get(field.column) ?? new Set<string>()).add(column));
+    byField.getOrInsertComputed(field.column, () => new Set()).add(column);
   return [...byField].flatMap(([whole, parts]) => (parts.size > MAP_KEYS_MAX ? whole : [...parts]));
 }
 

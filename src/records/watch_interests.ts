@@ -50,12 +50,11 @@ export class InterestIndex<I extends RowInterest> {
     )[0] ?? [''];
     const range = bounds && { start: bounds.start, stop: bounds.stop, interest };
     const index = this.#byValue.get(column) ?? new RangeIndex();
-    if (range !== undefined) this.#byValue.set(column, index).get(column)!.add(range);
+    if (range !== undefined) this.#byValue.getOrInsert(column, index).add(range);
     this.#general.set(interest, range !== undefined);
     const buckets = new Set<Set<I>>();
     interest.known.onAdd = (key) => {
-      const at = bucketOf(key);
-      buckets.add((this.#byKey.get(at) ?? this.#byKey.set(at, new Set()).get(at)!).add(interest));
+      buckets.add(this.#byKey.getOrInsertComputed(bucketOf(key), () => new Set()).add(interest));
     };
     return () => {
       interest.known.onAdd = null;

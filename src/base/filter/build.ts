@@ -235,10 +235,9 @@ class Builder {
         return new FuzzyRowFilter(patterns, reversed);
       }
       case 'MultiRowRangeFilter': {
-        if (!this.#ranges.has(spec)) {
-          this.#ranges.set(spec, sortAndMerge(listOf(spec.ranges, 'ranges').map(rangeOf)));
-        }
-        const ranges = this.#ranges.get(spec)!;
+        const ranges = this.#ranges.getOrInsertComputed(spec, () =>
+          sortAndMerge(listOf(spec.ranges, 'ranges').map(rangeOf)),
+        );
         this.#meter.addBuilt(spec.ranges.length);
         this.#meter.addFilters(Math.floor(Math.log2(ranges.length)));
         return new MultiRowRangeFilter(ranges, reversed);

@@ -88,8 +88,7 @@ function toCondition(spec: FilterSpec, needsAllFamilies: boolean): RowCondition 
       const column = reduce(term);
       if (column === null) return null;
       const key = `${column.family.length} ${mapKeyOf(column.family)}${mapKeyOf(column.qualifier)}`;
-      if (byColumn.has(key)) byColumn.get(key)!.push(column);
-      else byColumn.set(key, [column]);
+      byColumn.getOrInsert(key, []).push(column);
     }
   }
   const columns = [...byColumn.values()].map((members) => join(members, false));

@@ -19,11 +19,9 @@ const bySize = new Map<number, ProcessMemory>();
 /** Returns null if the memory of the process is not known, as in a simulation. */
 export function processMemoryOf({ memoryBytes }: Pick<Env, 'memoryBytes'>): ProcessMemory | null {
   if (memoryBytes === undefined) return null;
-  const memory = bySize.get(memoryBytes) ?? {
+  return bySize.getOrInsertComputed(memoryBytes, () => ({
     memstores: new MemstorePool(Math.floor(MEMSTORE_SHARE * memoryBytes)),
     caches: new CachePool(CACHE_SHARE * memoryBytes),
     watches: new WatchMemory(memoryBytes),
-  };
-  bySize.set(memoryBytes, memory);
-  return memory;
+  }));
 }

@@ -47,12 +47,8 @@ export function groupByRow(commit: CommitChange): RowParts[] {
   const rows = new Map<string, RowParts>();
   const partsOf = (cell: ChangeCell, seq: number): RowParts => {
     const key = `${cell.table}\0${Buffer.from(cell.row).toString('latin1')}`;
-    let parts = rows.get(key);
-    if (parts === undefined) {
-      parts = { table: cell.table, row: cell.row, seq, cells: [], before: [] };
-      rows.set(key, parts);
-    }
-    return parts;
+    const { table, row } = cell;
+    return rows.getOrInsertComputed(key, () => ({ table, row, seq, cells: [], before: [] }));
   };
   commit.cells.forEach((cell, i) => partsOf(cell, commit.seq + i).cells.push(cell));
   for (const cell of commit.before ?? []) partsOf(cell, commit.seq).before.push(cell);

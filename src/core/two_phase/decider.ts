@@ -436,9 +436,7 @@ function isHeuristicDecision(txn: Txn, by: DecidedBy): boolean {
 function noteTouched(txn: Txn): void {
   const files = (txn.staged?.files ?? []).map(({ tableId, familyId }) => ({ tableId, familyId }));
   for (const { tableId, familyId } of [...txn.groups, ...files]) {
-    const families = txn.touched.get(tableId) ?? new Set<number>();
-    families.add(familyId);
-    txn.touched.set(tableId, families);
+    txn.touched.getOrInsertComputed(tableId, () => new Set()).add(familyId);
   }
 }
 

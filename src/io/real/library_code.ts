@@ -56,8 +56,7 @@ export function keepLibraryCode(): void {
 function compileOnce(file: string): Script {
   const scripts = runInThisContext(SHARED_SCRIPTS) as Map<string, Script>;
   const key = `${file} ${statSync(file).ctimeMs}`;
-  if (!scripts.has(key)) scripts.set(key, compileModule(file));
-  return scripts.get(key)!;
+  return scripts.getOrInsertComputed(key, () => compileModule(file));
 }
 
 /** The id is a checksum of the file, so a patched package does not run the code of the original. */

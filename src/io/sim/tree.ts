@@ -141,8 +141,7 @@ export class SimTree {
       if (!isNeeded && !isPicked(change)) continue;
       picked.add(change);
       for (const { folder, name } of change) {
-        const names = keys.get(folder) ?? new Set();
-        keys.set(folder, names.add(name));
+        keys.getOrInsertComputed(folder, () => new Set()).add(name);
       }
     }
     return picked;

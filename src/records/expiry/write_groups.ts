@@ -34,8 +34,7 @@ interface Group {
 const OPEN_GROUPS = new WeakMap<KeyedMutex, Map<string, Group>>();
 
 function openGroupsOf({ db }: KnownIndexes): Map<string, Group> {
-  const queue = writeQueueOf(db);
-  return OPEN_GROUPS.get(queue) ?? OPEN_GROUPS.set(queue, new Map()).get(queue)!;
+  return OPEN_GROUPS.getOrInsertComputed(writeQueueOf(db), () => new Map());
 }
 
 const keyOf = ({ table }: KnownIndexes, { row }: RecordWrite): string =>

@@ -25,9 +25,7 @@ export function namedFiles(manifest: ManifestReader): Map<string, FileRecord[]> 
   const byPath = new Map<string, FileRecord[]>();
   for (const record of manifest.all('file')) {
     if (manifest.get('setting', `${UNSYNCED_PREFIX}${record.id}`) !== undefined) continue;
-    const known = byPath.get(record.path);
-    if (known === undefined) byPath.set(record.path, [record]);
-    else known.push(record);
+    byPath.getOrInsert(record.path, []).push(record);
   }
   return byPath;
 }

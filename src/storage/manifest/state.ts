@@ -77,9 +77,7 @@ class Collection<K extends Key, R> {
     this.#records.set(key, record);
     const group = this.#type.groupOf?.(record) ?? null;
     if (group === null) return;
-    const members = this.#groups.get(group) ?? new Map<K, R>();
-    members.set(key, record);
-    this.#groups.set(group, members);
+    this.#groups.getOrInsertComputed(group, () => new Map()).set(key, record);
   }
 
   remove(key: K): void {

@@ -86,8 +86,7 @@ export function alterTypes(
   name: string,
   plan: (table: TableDescription) => Promise<TypesChange>,
 ): Promise<boolean> {
-  const mutex = MUTEXES.get(admin) ?? new Mutex();
-  MUTEXES.set(admin, mutex);
+  const mutex = MUTEXES.getOrInsertComputed(admin, () => new Mutex());
   return mutex.run(async () => {
     for (let attempt = 1; ; attempt++) {
       const table = await admin.describeTable(name);

@@ -44,11 +44,7 @@ class RegionCounters implements ScanTally {
 
   /** Returns the family's counters. Families that the read skips are left out of the report. */
   store(family: string): StoreTally {
-    const known = this.#stores.get(family);
-    if (known !== undefined) return known;
-    const made = new StoreTally(family);
-    this.#stores.set(family, made);
-    return made;
+    return this.#stores.getOrInsertComputed(family, () => new StoreTally(family));
   }
 
   take(result: Result): void {

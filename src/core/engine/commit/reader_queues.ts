@@ -27,8 +27,7 @@ export class ReaderQueues {
     for (const [table, { list }] of written) {
       for (const row of list) {
         const key = keyOf(table, row);
-        if (!this.#queues.has(key)) this.#queues.set(key, new StartQueue(this.#timers));
-        const queue = this.#queues.get(key)!;
+        const queue = this.#queues.getOrInsertComputed(key, () => new StartQueue(this.#timers));
         if (!queue.isBusy) void this.#enter(transaction, key, queue);
         queue.hold(transaction, wait);
       }
@@ -46,8 +45,7 @@ export class ReaderQueues {
   }
 
   #enter(transaction: Starter, key: string, queue: StartQueue): Promise<void> | null {
-    const entered = this.#entered.get(transaction) ?? new Map<string, StartQueue>();
-    this.#entered.set(transaction, entered.set(key, queue));
+    this.#entered.getOrInsertComputed(transaction, () => new Map()).set(key, queue);
     return queue.enter(transaction);
   }
 

@@ -33,9 +33,7 @@ export function fileEditsOf(edits: readonly Edit[]): FileEdits {
     if (edit.collection !== 'file') continue;
     if ('key' in edit) removedIds.add(edit.key);
     else if (edit.record.regionId !== null) {
-      const records = added.get(edit.record.regionId) ?? [];
-      records.unshift(edit.record);
-      added.set(edit.record.regionId, records);
+      added.getOrInsert(edit.record.regionId, []).unshift(edit.record);
     }
   }
   return { added, removedIds };

@@ -144,8 +144,7 @@ export class ReplicaTables {
       else this.#memstores.set(memstore, users);
     }
     for (const file of filesOf(table)) {
-      const use = this.#files.get(file) ?? { table: table.name, users: 0 };
-      this.#files.set(file, use);
+      const use = this.#files.getOrInsert(file, { table: table.name, users: 0 });
       if ((use.users += step) > 0) continue;
       this.#files.delete(file);
       this.#storeFiles.forget(file);

@@ -142,13 +142,9 @@ export class PastTables {
   asOf(table: TableState, tso: bigint): ReadableTable {
     if (tso >= table.describedTso) return table;
     const version = this.#descriptor(table, tso);
-    const views = this.#views.get(table) ?? new Map<bigint, PastTable>();
-    this.#views.set(table, views);
+    const views = this.#views.getOrInsertComputed(table, () => new Map());
     const known = views.get(version.tso);
-    if (known !== undefined) return known;
-    const view = new PastTable(table, familiesOf(version));
-    views.set(version.tso, view);
-    return view;
+    return known ?? views.getOrInsert(version.tso, new PastTable(table, familiesOf(version)));
   }
 
   /**

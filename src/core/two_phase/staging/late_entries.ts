@@ -50,7 +50,7 @@ export class LateEntries {
   #add(record: LateRecord): void {
     const { table, family } = record;
     if (this.#records.length < RECORDS_MAX) this.#records.push(record);
-    else this.#leftOut.set(table, (this.#leftOut.get(table) ?? new Set<string>()).add(family));
+    else this.#leftOut.getOrInsertComputed(table, () => new Set()).add(family);
   }
 
   /**

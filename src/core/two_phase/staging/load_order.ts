@@ -29,9 +29,7 @@ export function sortLoaded(batches: readonly LoadBatch[]): StoreCells[] {
     for (let i = 0; i < store.length; i++) counts[store[i]!]!++;
     for (const [i, { tableId, familyId }] of ofBatch.entries()) {
       const key = `${tableId}/${familyId}`;
-      const known = stores.get(key);
-      if (known === undefined) stores.set(key, { tableId, familyId, count: counts[i]! });
-      else known.count += counts[i]!;
+      stores.getOrInsert(key, { tableId, familyId, count: 0 }).count += counts[i]!;
     }
   }
   return [...stores.values()]

@@ -60,13 +60,7 @@ export function mergeJob(input: MergeInput): Job<MergeInput, SpillFile> {
 
 /** Returns the smallest spills of a family that has SPILLS_MAX, or none if no family has. */
 export function spillsToMerge(spills: readonly SpillFile[]): readonly SpillFile[] {
-  const stores = new Map<string, SpillFile[]>();
-  for (const spill of spills) {
-    const key = `${spill.tableId}/${spill.familyId}`;
-    const own = stores.get(key);
-    if (own === undefined) stores.set(key, [spill]);
-    else own.push(spill);
-  }
+  const stores = Map.groupBy(spills, ({ tableId, familyId }) => `${tableId}/${familyId}`);
   for (const own of stores.values()) {
     if (own.length < SPILLS_MAX) continue;
     return own.sort((a, b) => a.sizeBytes - b.sizeBytes).slice(0, SPILLS_MERGED);

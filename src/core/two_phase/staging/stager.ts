@@ -207,12 +207,10 @@ export class Stager {
   async #familiesOf(txn: Txn): Promise<SealFamily[]> {
     const spills = new Map<string, string[]>();
     for (const { tableId, familyId, path } of txn.staged?.spills ?? []) {
-      const key = `${tableId}/${familyId}`;
-      spills.set(key, [...(spills.get(key) ?? []), path]);
+      spills.getOrInsert(`${tableId}/${familyId}`, []).push(path);
     }
     for (const { tableId, familyId } of txn.batches.flatMap(({ stores }) => stores)) {
-      const key = `${tableId}/${familyId}`;
-      if (!spills.has(key)) spills.set(key, []);
+      spills.getOrInsert(`${tableId}/${familyId}`, []);
     }
     const families: SealFamily[] = [];
     for (const [key, paths] of spills) {

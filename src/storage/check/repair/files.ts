@@ -23,7 +23,7 @@ export async function planFileRepairs(
   const pathsBySize = new Map<number, string[]>();
   for (const { path } of damaged) {
     const size = (await plan.fs.stat(path))?.sizeBytes;
-    if (size !== undefined) pathsBySize.set(size, [...(pathsBySize.get(size) ?? []), path]);
+    if (size !== undefined) pathsBySize.getOrInsert(size, []).push(path);
   }
   for (const file of damaged.filter(({ isRepairable }) => isRepairable)) {
     // The record of a reference or a part says too little to recognize its file.

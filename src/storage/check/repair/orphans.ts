@@ -72,7 +72,7 @@ export class Orphans {
     else {
       this.#files.push({ ...trace, ...file });
       const { maxWriteNumber: tso, stamp } = file.facts;
-      this.#tablesByTso.set(tso, (this.#tablesByTso.get(tso) ?? new Set()).add(trace.table));
+      this.#tablesByTso.getOrInsertComputed(tso, () => new Set()).add(trace.table);
       // Its cells took their timestamp from the lost record, and a guess can hide newer ones.
       if ((stamp?.timestamp ?? null) !== null) this.#doubts.push(trace);
     }

@@ -77,7 +77,7 @@ export function stagedRecords(
     if (id === null || record.addedTso <= span.from) continue;
     // A transaction that was both prepared and decided after the part's end is not in the part.
     if (record.addedTso > span.to && !ids.has(id)) continue;
-    byId.set(id, [...(byId.get(id) ?? []), record]);
+    byId.getOrInsert(id, []).push(record);
   }
   const records: BackedRecord[] = [];
   for (const [txnId, found] of byId) {

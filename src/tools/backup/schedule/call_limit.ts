@@ -56,8 +56,7 @@ const OF_SIMULATED = new WeakMap<FileSystem, CallLimit>();
 /** Returns the one limit of all real disks, or that of a simulated machine. */
 export function limitOf(fs: FileSystem): CallLimit {
   if (fs.hasSymbolicLinks === true) return OF_PROCESS;
-  if (!OF_SIMULATED.has(fs)) OF_SIMULATED.set(fs, new CallLimit());
-  return OF_SIMULATED.get(fs)!;
+  return OF_SIMULATED.getOrInsertComputed(fs, () => new CallLimit());
 }
 
 /**

@@ -138,9 +138,7 @@ export class TargetIo {
   }
 
   #cacheOf(url: string): BucketCache {
-    const cache = this.#caches.get(url) ?? new BucketCache();
-    this.#caches.set(url, cache);
-    return cache;
+    return this.#caches.getOrInsertComputed(url, () => new BucketCache());
   }
 
   #enqueue(start: () => Promise<void>, isSerial: boolean): void {

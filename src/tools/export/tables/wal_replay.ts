@@ -181,7 +181,7 @@ class Replay {
       const route = this.#routeOf(record);
       const family = route?.families.get(record.familyId) ?? null;
       if (route === undefined || family === null) continue;
-      written.set(route.table, (written.get(route.table) ?? new Set<string>()).add(family));
+      written.getOrInsertComputed(route.table, () => new Set()).add(family);
     }
   }
 

@@ -49,8 +49,7 @@ export class TableTarget implements Target {
   }
 
   add({ table }: Route, _: string, cell: Uint8Array): void {
-    if (!this.#pending.has(table)) this.#pending.set(table, []);
-    this.#pending.get(table)!.push(cell);
+    this.#pending.getOrInsert(table, []).push(cell);
   }
 
   async check(table: string, families: ReadonlySet<string>): Promise<void> {
@@ -101,9 +100,9 @@ export class HFileTarget implements Target {
 
   add({ table }: Route, family: string, cell: Uint8Array): void {
     const key = `${table}/${family}`;
-    if (!this.#gathered.has(key))
-      this.#gathered.set(key, { table, family, memstore: new Memstore() });
-    this.#gathered.get(key)!.memstore.insert(cell, 0, cell.length, 0, ++this.#order);
+    const create = () => ({ table, family, memstore: new Memstore() });
+    const { memstore } = this.#gathered.getOrInsertComputed(key, create);
+    memstore.insert(cell, 0, cell.length, 0, ++this.#order);
   }
 
   async write(isLast: boolean): Promise<void> {
