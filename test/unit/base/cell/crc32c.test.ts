@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import zlib from 'node:zlib';
+import { expect, test, vi } from 'vitest';
 import { crc32c, crc32cOfWords } from '../../../../src/base/cell/crc32c.ts';
 
 const of = (bytes: Uint8Array): number => crc32c(bytes, 0, bytes.length);
@@ -49,12 +50,21 @@ test('by words it is the same, at any alignment and behind any bytes', () => {
   }
 });
 
-test('long ranges agree with the definition before and after native code takes them', () => {
+test('long ranges agree with the definition, with `zlib.crc32c` and without it', async () => {
+  expect(zlib).toHaveProperty('crc32c');
+  vi.resetModules();
+  vi.doMock('node:zlib', () => ({ default: {} }));
+  const plain = await import('../../../../src/base/cell/crc32c.ts');
+  vi.doUnmock('node:zlib');
   const bytes = Uint8Array.from({ length: 4 + 65536 }, (_, i) => i * 151 + (i >> 8));
   const words = new DataView(bytes.buffer, 1);
-  const [seed, whole] = [slowCrc32c(bytes.subarray(0, 4)), slowCrc32c(bytes)];
-  for (let i = 0; i < 64; i++) {
-    expect(crc32c(bytes, 4, 65536, seed)).toBe(whole);
-    expect(crc32cOfWords(words, 3, 65536, seed)).toBe(whole);
+  const seed = slowCrc32c(bytes.subarray(0, 4));
+  for (const way of [{ crc32c, crc32cOfWords }, plain]) {
+    for (const length of [184, 192, 200, 4096, 65536]) {
+      const whole = slowCrc32c(bytes.subarray(0, 4 + length));
+      expect(way.crc32c(bytes, 4, length, seed)).toBe(whole);
+      expect(way.crc32cOfWords(words, 3, length, seed)).toBe(whole);
+      expect(way.crc32c(bytes, 4, length, -1)).toBe(way.crc32cOfWords(words, 3, length, ~0 >>> 0));
+    }
   }
 });
