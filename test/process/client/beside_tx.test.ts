@@ -374,16 +374,15 @@ test('under strict, a mistake whose error does not reach the caller warns', asyn
 test('only a test runner turns the check on, and it follows nothing between works', async () => {
   const program = `
     import { AsyncLocalStorage } from 'node:async_hooks';
-    const enabled = new Set(), { run, disable } = AsyncLocalStorage.prototype;
+    const used = new Set(), { run } = AsyncLocalStorage.prototype;
     let hasRun = false;
-    AsyncLocalStorage.prototype.run = function (...args) { hasRun = true; enabled.add(this); return run.apply(this, args); };
-    AsyncLocalStorage.prototype.disable = function () { enabled.delete(this); disable.call(this); };
+    AsyncLocalStorage.prototype.run = function (...args) { hasRun = true; used.add(this); return run.apply(this, args); };
     const db = await (await import('cellardb')).open(undefined, { inMemory: true, strict: true });
     await db.admin.createTable({ name: 't', families: ['d'] });
     const work = async (tx) => (await db.table('t').get('r'), tx.table('t').put('r', { 'd:n': 1n }));
     const outcome = await db.transact(work).then(() => 'done', (error) => error.mistake);
     await new Promise(setImmediate);
-    console.log(outcome, hasRun, enabled.size);
+    console.log(outcome, hasRun, [...used].filter((one) => one.getStore() !== undefined).length);
     await db.close();`;
   const outputWith = async (env: object): Promise<string> => {
     const args = ['--input-type=module', '-e', program];
