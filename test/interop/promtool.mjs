@@ -4,14 +4,6 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { connect, startServer } from '../../dist/bundle/library.js';
 
-/** Released names whose unit promtool objects to. Each has a counterpart in seconds. */
-const LEGACY = [
-  'tso_oldest_pending_age_ms',
-  'tso_state_persist_latency_ms',
-  'txn_commit_latency_ms',
-  'txn_prepare_latency_ms',
-];
-
 function lint(text) {
   const promtool = process.env.PROMTOOL ?? 'promtool';
   const run = spawnSync(promtool, ['check', 'metrics'], { input: text, encoding: 'utf8' });
@@ -34,15 +26,11 @@ try {
   for (const verb of ['begin', 'rollback', 'commit']) {
     await read(`${http}/api/transaction/${verb}`, { method: 'POST', body: '{"label":"a"}' });
   }
-  const strict = await read(`${http}/metrics?legacy=false`);
-  assert.match(strict, /^cellar_request_duration_seconds_count.*operation="Get"} 1$/m);
-  assert.match(strict, /^txn_abort_total{/m);
-  assert.deepEqual(lint(strict), { status: 0, remarks: [] });
-  assert.deepEqual(
-    lint(await read(`${http}/metrics`)).remarks,
-    LEGACY.map((name) => `${name} metric names should not contain abbreviated units`),
-  );
-  console.log(`promtool accepts ${strict.match(/^# TYPE/gm).length} metrics`);
+  const text = await read(`${http}/metrics`);
+  assert.match(text, /^cellar_request_duration_seconds_count.*operation="Get"} 1$/m);
+  assert.match(text, /^txn_abort_total{/m);
+  assert.deepEqual(lint(text), { status: 0, remarks: [] });
+  console.log(`promtool accepts ${text.match(/^# TYPE/gm).length} metrics`);
 } finally {
   await server.close();
 }

@@ -88,7 +88,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   'GET /console/LICENCES.txt': anyone('A file of the web console', 'text/plain; charset=utf-8'),
   'GET /live': anyone('200, also while the store waits for its lease', 'Ok'),
   'GET /health': anyone('200 if ok or degraded; 503 while writes are refused for good', 'Health'),
-  'GET /metrics': anyone("Metrics in Prometheus' text format", 'text/plain', query('legacy')),
+  'GET /metrics': anyone("Metrics in Prometheus' text format", 'text/plain'),
   'GET /advertise': anyone('The address that is advertised to clients', 'Address'),
   'PUT /advertise': admin('Set the advertised address', 'Address',
     body('address'), required('address')),

@@ -23,7 +23,7 @@ export function oracleMetrics(tso: TsoMetrics, snapshot: OracleSnapshot): Metric
   const windowEnd = snapshot.windowEndPhysicalTime;
   return [
     ...TSO_COUNTERS.map(([name, help]) => counter(`${name}_total`, help, tso[name])),
-    ...latency('tso_state_persist_latency', 'Time to save the window', LATENCY_BOUNDS_MS, saves),
+    latency('tso_state_persist_latency', 'Time to save the window', LATENCY_BOUNDS_MS, saves),
     gauge('tso_window_end_physical_time', 'End of the saved window, in Unix ms.', windowEnd),
     gauge('tso_initialized', '1 once the oracle is calibrated.', Number(snapshot.initialized)),
   ];
@@ -41,7 +41,6 @@ export function transactionMetrics({ service, transactions }: StoreConnection): 
     ...oracleMetrics(service.oracle.metrics, snapshot),
     gauge('tso_committed', 'Committed TSO, in Unix ms.', physicalMsOf(snapshot.committedTso)),
     gauge('tso_pending_transactions', 'Prepared transactions.', prepared),
-    gauge('tso_oldest_pending_age_ms', 'txn_prepared_oldest_age_seconds in ms.', ageMs),
     gauge('txn_state', 'Undecided transactions.', labelled('state', states)),
     gauge(
       'txn_ledger_damaged',
@@ -55,24 +54,22 @@ export function transactionMetrics({ service, transactions }: StoreConnection): 
     gauge('txn_prepared_oldest_age_seconds', 'Age of the oldest prepared one.', ageMs / 1000),
     gauge('txn_staged_bytes', 'Bytes that undecided transactions hold.', registry.stagedBytes),
     counter('txn_label_forgotten_total', 'Labels that expired.', metrics.labelsForgotten),
-    ...latency('txn_prepare_latency', 'Time to prepare', bounds, metrics.prepareLatency),
-    ...latency('txn_commit_latency', 'Time to commit', bounds, metrics.commitLatency),
+    latency('txn_prepare_latency', 'Time to prepare', bounds, metrics.prepareLatency),
+    latency('txn_commit_latency', 'Time to commit', bounds, metrics.commitLatency),
   ];
 }
 
 const labelled = (label: string, counts: Iterable<readonly [string, number]>): Sample[] =>
   Array.from(counts, ([text, value]) => ({ labels: { [label]: text }, value }));
 
-/** Returns the histogram in seconds, as Prometheus wants it, and in ms. */
+/** Returns the histogram in seconds, as Prometheus wants it. */
 function latency(
   name: string,
   help: string,
   boundsMs: readonly number[],
   { buckets: counts, sumMs }: { readonly buckets: readonly number[]; readonly sumMs: number },
-): Metric[] {
+): Metric {
   const bounds = boundsMs.map((ms) => ms / 1000);
-  return [
-    histogram(`${name}_seconds`, `${help}.`, bounds, [{ labels: {}, counts, sum: sumMs / 1000 }]),
-    histogram(`${name}_ms`, `${help}, in ms.`, boundsMs, [{ labels: {}, counts, sum: sumMs }]),
-  ];
+  const series = [{ labels: {}, counts, sum: sumMs / 1000 }];
+  return histogram(`${name}_seconds`, `${help}.`, bounds, series);
 }

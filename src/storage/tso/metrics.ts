@@ -1,6 +1,6 @@
 /** Counters of the oracle under the names they are exported with (a counter's `_total` is added there). */
 
-/** Upper bounds of the buckets of `tso_state_persist_latency_ms`; the last bucket has none. */
+/** Upper bounds of the buckets of `tso_state_persist_latency_seconds`; the last bucket has none. */
 export const LATENCY_BOUNDS_MS: readonly number[] = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000];
 
 export class TsoMetrics {

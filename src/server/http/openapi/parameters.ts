@@ -32,7 +32,6 @@ function commonSchemas(): Record<string, Schema> {
     fixture: text('Name of a fixture.'),
     keep: flag('Also applies after a restart.'),
     lease: integer('Seconds until the pin expires, at most 7 days. Default 3600.'),
-    legacy: flag('False leaves out the metrics whose names end in _ms.'),
     local: flag("Shows this server's oracle, not its master's."),
     name: text('Name of a setting.'),
     namespace: text('A namespace.'),

@@ -355,7 +355,6 @@ test('the oldest prepared transaction is in status, metrics and stats', async ()
   expect(prepared).toBe(2);
   expect(oldestPreparedMs).toBeGreaterThanOrEqual(50_000);
   expect(await told('txn_prepared_oldest_age_seconds')).toBeGreaterThanOrEqual(50);
-  expect(await told('tso_oldest_pending_age_ms')).toBeGreaterThanOrEqual(50_000);
   expect(await told('txn_state{state="PREPARED"}'.replace(/[{}]/g, '\\$&'))).toBe(2);
   expect(statusLines(connection.status()).join('\n')).toMatch(
     /transactions +0 open, 2 prepared, the oldest for 5\d/,
@@ -379,7 +378,7 @@ test('every documented metric is exported', async () => {
   ];
   for (const name of counters) expect(names).toContain(`tso_${name}_total counter`);
   const gauges = ['committed', 'window_end_physical_time', 'pending_transactions'];
-  for (const name of [...gauges, 'oldest_pending_age_ms', 'initialized']) {
+  for (const name of [...gauges, 'initialized']) {
     expect(names).toContain(`tso_${name} gauge`);
   }
   for (const name of ['begin', 'commit', 'abort', 'reject', 'label_forgotten']) {
@@ -389,7 +388,7 @@ test('every documented metric is exported', async () => {
     expect(names).toContain(`txn_${name} gauge`);
   }
   const latencies = ['tso_state_persist', 'txn_prepare', 'txn_commit'];
-  for (const name of latencies) expect(names).toContain(`${name}_latency_ms histogram`);
+  for (const name of latencies) expect(names).toContain(`${name}_latency_seconds histogram`);
   expect(text).toContain('txn_abort_total{reason="USER"} 1');
   expect(text).toContain('txn_reject_total{error="BAD_REQUEST"} 1');
 });

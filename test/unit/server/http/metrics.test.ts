@@ -57,8 +57,6 @@ test("requests are labelled by operation, never by a client's text", async () =>
   expect(text).toContain('failures_total{protocol="rpc",operation="unknown"} 1\n');
   expect(text).toContain('failures_total{protocol="http",operation="GET /api/tables/:table"} 1\n');
   expect(text).not.toContain('Invented');
-  expect(text).toContain('txn_commit_latency_ms_count 0\n');
-  const strict = await (await fetch(`${addresses.http}/metrics?legacy=false`)).text();
-  expect(strict).toContain('txn_commit_latency_seconds_count 0\n');
-  expect(strict).not.toMatch(/_ms[_ ]/);
+  expect(text).toContain('txn_commit_latency_seconds_count 0\n');
+  expect(text).not.toMatch(/_ms[_ ]/);
 });
