@@ -21,7 +21,7 @@ export { BufferedWriteException, BufferedWriter } from './buffered_writer.ts';
 export type { BufferedWriterOptions, FailedWrite } from './buffered_writer.ts';
 export type { ServerConnection, ServerSnapshot } from './cellar/connection.ts';
 export type { ServerSnapshotTable, ServerTable } from './cellar/table.ts';
-export type { LocalCall, SharedFolder } from './cellar/link.ts';
+export type { HeldStore, SharedFolder } from './cellar/link.ts';
 export type { LocalEnd, LocalTransactor } from './cellar/local_reads.ts';
 export { NOT_LOCAL } from './cellar/local_reads.ts';
 export type { LocalRead, LocalSource, LocalTable } from './cellar/local_reads.ts';

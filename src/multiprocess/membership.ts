@@ -8,7 +8,7 @@
 import { type Task, requireVisible } from '../tools/tasks/index.ts';
 import { BACKUP_WARNING } from '../tools/backup/index.ts';
 import { ConnectionException, TimeoutException, dialHolder } from '../client/index.ts';
-import type { LocalCall, LocalSocket, SharedFolder } from '../client/index.ts';
+import type { HeldStore, LocalSocket, SharedFolder } from '../client/index.ts';
 import { inheritBackups, openStore } from '../embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../embedded/index.ts';
 import { SILENT, warnOwner } from '../core/engine/index.ts';
@@ -42,7 +42,7 @@ interface Obstacle {
 
 export class Membership implements SharedFolder {
   readonly path: string;
-  local: LocalCall | null = null;
+  local: HeldStore | null = null;
   readonly secondaries: Secondaries | null;
   readonly transactions: LocalTransactions | null;
   readonly #followLinks: FollowLinks;
@@ -266,7 +266,7 @@ export class Membership implements SharedFolder {
       await inheritBackups(store, again.mustExist === true);
       const server = await LocalServer.start(store, { onHandOver: () => this.#handOver() });
       this.#held = { store, server };
-      this.local = server.call;
+      this.local = server.direct;
     } catch (error) {
       await store.close();
       throw error;

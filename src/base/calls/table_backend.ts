@@ -21,6 +21,8 @@ import type { ExplainRequest, ReadRequest, ScanRequest } from './reads.ts';
 import type { RegionRequest } from './transact_options.ts';
 import type { WriteRequest } from './writes.ts';
 
+export type HeldWrite<T> = (backend: TableBackend) => Promise<T>;
+
 /** A method may throw instead of rejecting. It returns what the method of `Table` does, unless it says otherwise. */
 export interface TableBackend extends Partial<IndexHost> {
   readonly name: string;
@@ -60,6 +62,11 @@ export interface TableBackend extends Partial<IndexHost> {
     operations: readonly Operation[],
     parse: (operation: Operation) => BatchRequest,
   ): Promise<OperationOutcome[]> | null;
+  /**
+   * Runs one call of `method` on the embedded backend, if this process holds the shared store. Returns
+   * null, with nothing done, if the call has to be sent.
+   */
+  tryHeld?<T>(method: string, write: HeldWrite<T>, batch?: readonly Operation[]): Promise<T> | null;
 
   // The others are for typed tables.
   /** The fast path of a put without options, or with `change` of an update or a replace. */

@@ -6,7 +6,7 @@ import { withSignal } from '../options.ts';
 import type { Limits } from '../options.ts';
 import type { Operation, Session } from '../rpc/session.ts';
 import { NOTICE_LIMITS, describeCall, noticeOf } from './link.ts';
-import type { Call, HeldWrites, Link, SharedFolder } from './link.ts';
+import type { Call, HeldStore, HeldWrites, Link, SharedFolder } from './link.ts';
 import type { LocalRead } from './local_reads.ts';
 import { isBucketUrl } from '../../io/index.ts';
 
@@ -48,6 +48,13 @@ export class Invoker {
   get isDirect(): boolean {
     const { direct, delayed } = this.#link;
     return direct !== null && delayed.length === 0 && this.limits.signal === undefined;
+  }
+
+  /** Returns the store for a write that begins at once, after the local reads before it; else null. */
+  heldFor(method: string): HeldStore | null {
+    if (!this.isDirect) return null;
+    this.#link.localReads?.precede({ method });
+    return this.#link.direct;
   }
 
   /** Whether a write needs a nonce: it is repeated if its response is lost. */
@@ -165,7 +172,7 @@ export class Invoker {
     try {
       if (!this.#isPart) this.session.checkOpen();
       if (this.isDirect && call.after === undefined)
-        return this.#link.direct!(target, method, args, call.onPart) as Promise<T>;
+        return this.#link.direct!.call(target, method, args, call.onPart) as Promise<T>;
       // Writes later in this tick must be sent before the socket's flush, or they would need a second.
       this.#sendWritesAtTick();
       const what = describeCall(target, method);

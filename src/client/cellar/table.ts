@@ -2,11 +2,10 @@
 import { BackendTable, sendBatch, toScan } from '../../base/calls/index.ts';
 import type { BatchRequest, ExplainRequest, ReadRequest } from '../../base/calls/index.ts';
 import type { RegionRequest, ScanRequest, TableBackend } from '../../base/calls/index.ts';
-import type { WriteOperation, WriteRequest } from '../../base/calls/index.ts';
-import { ALL_OUTCOMES } from '../../base/model/conveniences.ts';
+import type { HeldWrite, WriteRequest } from '../../base/calls/index.ts';
 import type { FoldSpec, GroupLists } from '../../base/model/fold_spec.ts';
 import { forExistence, type GroupTransaction } from '../../base/model/index.ts';
-import type { Bytes, CheckAndMutateResult, FillStep, Mutation } from '../../base/model/index.ts';
+import type { Bytes, CheckAndMutateResult, FillStep } from '../../base/model/index.ts';
 import type { Operation, OperationOutcome, PortableRegion } from '../../base/model/index.ts';
 import type { ReadExplanation, RefreshPosition, RefreshStep } from '../../base/model/index.ts';
 import type { Result, ScanOptions, Scanner, SteadyReads } from '../../base/model/index.ts';
@@ -114,24 +113,11 @@ export class CellarTable implements TableBackend {
     return sendBatch(requests, accept, (accepted) => sendOperations(invoker, name, accepted));
   }
 
-  // A folder's holder hands a call's own arguments to its embedded table, which has the fast paths.
-  tryWrite(operation: WriteOperation): Promise<unknown> | null {
-    if (!this.#invoker.isDirect || 'checkAndMutate' in operation) return null;
-    if ('mutateRow' in operation) {
-      const { mutations } = operation;
-      if (mayHidePut(mutations) || hasDelta(mutations)) return null;
-    }
-    return this.#invoker.write(this.#target, ...toCall(operation));
-  }
-
-  tryMutateRows(list: readonly Mutation[]): Promise<bigint> | null {
-    if (!this.#invoker.isDirect || this.#after !== undefined || mayHidePut(list)) return null;
-    return this.#invoker.write(this.#target, 'mutateRows', list);
-  }
-
-  tryBatch(operations: readonly Operation[]): Promise<OperationOutcome[]> | null {
-    if (!this.#invoker.isDirect || !operations.every(isSimple)) return null;
-    return this.#invoker.write(this.#target, 'batch', operations, ALL_OUTCOMES);
+  tryHeld<T>(method: string, write: HeldWrite<T>, batch?: readonly Operation[]): Promise<T> | null {
+    // A holder refuses filters that are code too, because its role may change at any time.
+    if (method === 'checkAndMutate' || batch?.some(mayHaveFilter) === true) return null;
+    if (this.#after !== undefined) return null;
+    return this.#invoker.heldFor(method)?.write(this.name, method, write) ?? null;
   }
 
   transact<T>(
@@ -179,32 +165,5 @@ export class CellarTable implements TableBackend {
   }
 }
 
-/** Whether a list has a delete before another write. Only its request shows if that is hidden. */
-function mayHidePut(list: readonly Mutation[]): boolean {
-  if (!Array.isArray(list)) return false;
-  const isDelete = (one: unknown): boolean => 'delete' in Object(one);
-  const first = list.findIndex(isDelete);
-  return first >= 0 && first < list.findLastIndex((one) => !isDelete(one));
-}
-
-const hasDelta = (list: readonly Mutation[]): boolean =>
-  Array.isArray(list) && list.some((one) => 'increment' in Object(one) || 'append' in Object(one));
-
-/**
- * Whether an operation has no filter and hides no put. A holder refuses filters that are code too,
- * because its role may change at any time.
- */
-const isSimple = (one: unknown): boolean =>
-  typeof one === 'object' &&
-  one !== null &&
-  !('get' in one || 'checkAndMutate' in one || 'mutateRow' in one);
-
-/** Returns the method of `Table` that makes a write, and its arguments. */
-function toCall(one: Exclude<WriteOperation, { checkAndMutate: unknown }>): [string, ...unknown[]] {
-  if ('put' in one) return ['put', one.put, one.values, one.options];
-  if ('replace' in one) return ['replace', one.replace, one.values, one.options];
-  if ('delete' in one) return ['delete', one.delete, one.spec];
-  if ('increment' in one) return ['increment', one.increment, one.amounts, one.options];
-  if ('append' in one) return ['append', one.append, one.values, one.options];
-  return ['mutateRow', one.mutateRow, one.mutations];
-}
+const mayHaveFilter = (one: unknown): boolean =>
+  'get' in Object(one) || 'checkAndMutate' in Object(one);

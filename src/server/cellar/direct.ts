@@ -4,11 +4,10 @@
  */
 import type { TransactRequest } from '../../base/calls/index.ts';
 import type { ReadSpec } from '../../base/model/index.ts';
-import { ConnectionException } from '../../client/index.ts';
-import type { LocalCall } from '../../client/index.ts';
+import { ConnectionException, type HeldStore } from '../../client/index.ts';
 import { toError } from '../../io/index.ts';
 import { dispatch } from './dispatch.ts';
-import { OWN_TABLE, callMethod } from './methods.ts';
+import { TABLE, callMethod } from './methods.ts';
 import { ClientSession, createResources } from './session.ts';
 import type { SessionDependencies } from './session_resources.ts';
 import { callWrites } from './writes.ts';
@@ -20,7 +19,7 @@ type TransactArguments = [
   checkRead: (read: ReadSpec) => void,
 ];
 
-export class DirectSession {
+export class DirectSession implements HeldStore {
   readonly #deps: SessionDependencies;
   readonly #ended: AbortController = new AbortController();
   readonly #session: ClientSession;
@@ -32,12 +31,22 @@ export class DirectSession {
     this.#session = new ClientSession(deps, this.#ended.signal, createResources(deps), true);
   }
 
-  /** Begins the method before it returns, as an embedded store does. */
-  readonly call: LocalCall = (target, method, args, onPart) => {
-    if (method === 'transactHere') return this.#transact(...(args as TransactArguments));
-    let result: unknown;
+  readonly call: HeldStore['call'] = (target, method, args, onPart) =>
+    method === 'transactHere'
+      ? this.#transact(...(args as TransactArguments))
+      : this.#count(() => this.#begin(target, method, args, onPart));
+
+  readonly write: HeldStore['write'] = (table, method, write) =>
+    this.#count(() => {
+      const { backend } = this.#session.caller.table(table);
+      return backend.run(method, () => write(backend));
+    });
+
+  /** Begins a call, for which `close` waits. */
+  #count<T>(begin: () => T | Promise<T>): Promise<T> {
+    let result: T | Promise<T>;
     try {
-      result = this.#begin(target, method, args, onPart);
+      result = begin();
     } catch (error) {
       return Promise.reject(toError(error));
     }
@@ -45,11 +54,11 @@ export class DirectSession {
     this.#running++;
     answer.then(this.#onEnd, this.#onEnd);
     return answer;
-  };
+  }
 
-  #begin(...[[kind, table], method, args, onPart]: Parameters<LocalCall>): unknown {
+  #begin(...[[kind, table], method, args, onPart]: Parameters<HeldStore['call']>): unknown {
     const session = this.#session;
-    if (kind === 'table') return callMethod(session.caller.table(table), OWN_TABLE, method, args);
+    if (kind === 'table') return callMethod(session.caller.table(table), TABLE, method, args);
     if (kind !== 'writes') return dispatch(this.#deps, session, kind, method, args);
     const parts = { expect: (): void => undefined, send: (part: unknown) => onPart!(part) };
     return callWrites(session, { table, method, args }, parts, true);

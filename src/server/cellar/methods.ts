@@ -16,8 +16,6 @@ export const TABLE: ReadonlySet<unknown> = new Set([...TABLE_READS, ...INDEX_STE
 /** The methods of a table whose arguments are packed. */
 export const WRITES: ReadonlySet<unknown> = methodNames(`put replace increment append delete batch
   mutateRow mutateRows checkAndMutate`);
-/** A folder's holder calls all of them with its caller's own arguments. */
-export const OWN_TABLE: ReadonlySet<unknown> = new Set([...TABLE, ...WRITES]);
 export const CONNECTION: ReadonlySet<unknown> = methodNames(`tso files regions status sync listPins
   releasePin knobs setKnob recordExport`);
 /** A client runs `maintain` as a task. */
@@ -42,7 +40,7 @@ export const GROUPS: ReadonlySet<unknown> = methodNames(
 
 /** The names of all methods. */
 export const METHODS: ReadonlySet<unknown> = new Set([
-  ...[CONNECTION, ADMIN, TRANSACTIONS, XA, OWN_TABLE].flatMap((names) => [...names]),
+  ...[CONNECTION, ADMIN, TRANSACTIONS, XA, TABLE, WRITES].flatMap((names) => [...names]),
   ...[SESSION, SCANS, PINS, FEEDS, TASKS, TRANSACTS, GROUPS].flatMap((names) => [...names]),
   ...methodNames('serverId httpUrl scan'),
 ]);
@@ -57,7 +55,7 @@ export function callMethod(
   if (!allowed.has(method))
     throw new IllegalArgumentException(`the method ${shown(method)} is unknown`);
   // The tables of a `Caller` report nothing anyway.
-  const isTable = allowed === TABLE || allowed === OWN_TABLE;
+  const isTable = allowed === TABLE;
   const self = isTable && INDEX_STEPS.has(method) ? (object as OwnTable).backend : object;
   const call = Reflect.get(self, method as string) as () => unknown;
   if (isTable) return Reflect.apply(call, self, args);
