@@ -30,6 +30,8 @@ export class ConnectionException extends StoreException {
 export class AuthenticationException extends StoreException {
   readonly code: string = 'AuthenticationException';
   readonly retryable: boolean = false;
+  /** @internal Set if the server needs a login, and the client has sent none. */
+  declare reason?: 'noLogin';
 }
 
 /** The operation's time ran out, and no write was applied. `cause` is the last failure. */

@@ -12,10 +12,10 @@ import {
   ConnectionException,
   UnsupportedOperationException,
 } from './errors.ts';
-import { addressOf } from './options.ts';
+import { addressOf, optionNamesOf } from './options.ts';
 import type { Address, ConnectOptions } from './options.ts';
 import { openSocket, readExactly } from './rpc/stream.ts';
-import { ApiException, authorizationOf } from './http/api_client.ts';
+import { ApiException, authorizationOf, notAdministrator } from './http/api_client.ts';
 
 const HEAD_LENGTH_MAX = 8192;
 
@@ -35,7 +35,7 @@ export function connectOverHttp(url: string, options: ConnectOptions): Promise<R
   ];
   const tls = typeof options.tls === 'object' ? options.tls : {};
   const dial = async (signal: AbortSignal): Promise<Socket> => {
-    const socket = await openSocket(address, isSecure ? tls : null, signal);
+    const socket = await openSocket(address, isSecure ? tls : null, signal, optionNamesOf(options));
     socket.write(`${request.join('\r\n')}\r\n\r\n`);
     const status = await readStatus(socket, address);
     if (status === 200) return socket;
@@ -44,7 +44,7 @@ export function connectOverHttp(url: string, options: ConnectOptions): Promise<R
       const cause =
         status === 401
           ? new ApiException('UNAUTHORIZED', credentialsRefusal(authorization), status, false)
-          : new ApiException('FORBIDDEN', 'this user or token is not one', status, false);
+          : notAdministrator('FORBIDDEN', 'this user or token is not one');
       throw new AuthenticationException(`${url} needs an administrator: ${cause.message}`, {
         cause,
       });

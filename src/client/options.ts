@@ -62,6 +62,8 @@ export interface ConnectOptions {
   readonly credentials?: ApiCredentials;
   /** @internal Proves that a command may write the server's data folder. */
   readonly folderSecret?: string;
+  /** @internal Errors name the flags of the command line, and not these options. */
+  readonly isCommand?: boolean;
   /** Treats a Cellar server as Apache HBase, to try a program before it moves. Default false. */
   readonly native?: boolean;
   /**
@@ -135,7 +137,22 @@ export function parseClusterUrl(url: string): ClusterUrl {
   return { registry, nodes, path: match[3] === '' ? '/hbase' : path };
 }
 
+/** The options as the remedy of an error names them. */
+export type OptionNames = Readonly<
+  Record<'tls' | 'clientCertificate' | 'certificates' | 'kerberos', string>
+>;
+
+export const optionNamesOf = ({ isCommand = false }: ConnectOptions): OptionNames => ({
+  tls: isCommand ? '--tls' : 'the option tls',
+  clientCertificate: isCommand ? '--tls-cert and --tls-key' : 'cert and key in the option tls',
+  certificates: isCommand
+    ? '--tls-ca, --tls-cert and --tls-key'
+    : 'ca, cert and key of the option tls',
+  kerberos: isCommand ? '--kerberos' : 'the option kerberos',
+});
+
 export interface Settings {
+  readonly names: OptionNames;
   readonly timeoutMs: number;
   readonly callTimeoutMs: number;
   readonly connectTimeoutMs: number;
@@ -159,6 +176,7 @@ const CONNECT_NAMES: ReadonlySet<string> = new Set([
   'kerberos',
   'credentials',
   'folderSecret',
+  'isCommand',
   'native',
   'retryWrites',
   'durability',
@@ -186,6 +204,7 @@ export function parseSettings(options: ConnectOptions): Settings {
     throw new IllegalArgumentException(`${name} must be true or false, not ${shown(value)}`);
   }
   return {
+    names: optionNamesOf(options),
     timeoutMs: parseTimeout(options.timeoutMs),
     callTimeoutMs: duration(options.callTimeoutMs, 'callTimeoutMs', 60_000),
     connectTimeoutMs: duration(options.connectTimeoutMs, 'connectTimeoutMs', 10_000),

@@ -1,7 +1,14 @@
 /** Finds the separator and the quoting of a delimited file from its first lines. */
 import { UnreadableFileException } from './errors.ts';
 import { countLineEnds, mayBeCut } from './reader.ts';
-import { NOT_CLOSED, isBlank, parseRecords, type Dialect, type TextRecord } from './records.ts';
+import {
+  NOT_CLOSED,
+  TEXT_AFTER_QUOTE,
+  isBlank,
+  parseRecords,
+  type Dialect,
+  type TextRecord,
+} from './records.ts';
 
 const SEPARATORS: readonly string[] = [',', '\t', ';', '|'];
 const QUOTE = 0x22;
@@ -72,7 +79,7 @@ export function rankDialects(sample: Buffer, given: Partial<Dialect>): Sampled[]
     } as const;
     let sampled = sampleAs(sample, { ...base, ...given });
     // Many programs write TSV without quoting, so that a quote at the start of a field is text.
-    const hasStrayQuote = sampled.records.some(({ fault }) => fault?.includes('follows') === true);
+    const hasStrayQuote = sampled.records.some(({ fault }) => fault === TEXT_AFTER_QUOTE);
     if (separator === '\t' && hasStrayQuote && given.quotes === undefined) {
       sampled = sampleAs(sample, { ...sampled.dialect, quotes: false });
     }

@@ -31,6 +31,7 @@ export interface TextRecord {
 export const RECORD_LENGTH_MAX: number = 16 * 1024 * 1024;
 
 export const NOT_CLOSED = 'quote is not closed';
+export const TEXT_AFTER_QUOTE = 'text follows a closing quote';
 
 /** Yields the records of blocks of whole lines. Empty lines have none. */
 export async function* readRecords(
@@ -156,7 +157,7 @@ class RecordParser {
         field = text.slice(open, close).replaceAll('""', '"');
         if (field === '') quotedEmpty.push(fields.length);
         if (!trim && hasInchMark && after !== '') field = `"${field}"${after}`;
-        else if ((trim ? after.trim() : after) !== '') return 'text follows a closing quote';
+        else if ((trim ? after.trim() : after) !== '') return TEXT_AFTER_QUOTE;
       } else hasInchMark ||= field.includes('"');
       fields.push(field);
       if (stop < 0) return fields;

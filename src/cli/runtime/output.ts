@@ -167,19 +167,10 @@ const FIRST_COLUMN = 22;
 export const twoColumns = (first: string, second: string): string =>
   `${first.padEnd(FIRST_COLUMN - 1)} ${second}`;
 
-/** The client library's remedies name its options. A user of the command line needs the flags. */
-const FLAGS_OF_OPTIONS = [
-  ['ca, cert and key of the option tls', '--tls-ca, --tls-cert and --tls-key'],
-  ['cert and key in the option tls', '--tls-cert and --tls-key'],
-  ['the option tls', '--tls'],
-  ['the option kerberos', '--kerberos'],
-] as const;
-
 /** `Class: message`, or one JSON object. */
 export function errorText(error: unknown, json: boolean): string {
   const name = error instanceof Error ? error.name : 'Error';
-  let message = error instanceof Error ? error.message : String(error);
-  for (const [option, flags] of FLAGS_OF_OPTIONS) message = message.replace(option, flags);
+  const message = error instanceof Error ? error.message : String(error);
   if (!json) return escapeLines(`${name}: ${message}`);
   const retryable = error instanceof StoreException ? error.retryable : false;
   return toJson({ error: name, message, retryable });

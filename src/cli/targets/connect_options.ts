@@ -102,6 +102,7 @@ export async function connectOptionsOf(flags: ConnectFlags, io: CliIo): Promise<
     ...(host === undefined ? {} : { host }),
   };
   return {
+    isCommand: true,
     credentials,
     ...(folderSecret === undefined ? {} : { folderSecret }),
     tls: await tlsOf(flags, io),

@@ -13,16 +13,14 @@ const PASS_LOGIN =
 export function addLoginRemedy(error: unknown, flags: ConnectFlags, folder: string | null): void {
   if (!(error instanceof ApiException || error instanceof AuthenticationException)) return;
   const refusal = error instanceof ApiException ? error : error.cause;
-  const remedy =
-    refusal instanceof ApiException ? remedyOf(refusal.status, error.message, flags) : null;
+  const remedy = refusal instanceof ApiException ? remedyOf(refusal, flags) : null;
   if (remedy === null) return;
   const holder = folder === null ? '' : `a server holds ${folder}: `;
   error.message = `${holder}${error.message}. ${remedy}`;
 }
 
-function remedyOf(status: number, message: string, { user, token }: ConnectFlags): string | null {
-  // A path that is not allowed has this status too, and the oracle's routes send no code.
-  if (status === 403 && message.includes('an administrator')) {
+function remedyOf({ status, reason }: ApiException, { user, token }: ConnectFlags): string | null {
+  if (reason === 'notAdministrator') {
     return `${PASS_LOGIN}. Other users can read and change tables through the server's RPC port, with --server hbase+rpc://HOST:PORT`;
   }
   if (status !== 401) return null;

@@ -5,13 +5,12 @@
  */
 import type { WriteRequest } from '../../base/calls/index.ts';
 import type { HiddenListener } from '../../base/mutation/index.ts';
-import { StoreException, currentScope, isError, withCallers } from '../../io/index.ts';
+import { currentScope, isError, withCallers } from '../../io/index.ts';
 import type { WorkScope } from '../../io/index.ts';
-import { copyError } from '../../base/model/conveniences.ts';
 import type { CheckAndMutateResult } from '../../base/model/index.ts';
 import { GROUP_WRITES_MAX } from '../../protocol/cellar/index.ts';
 import type { SentOutcome, WritesResponse } from '../../protocol/cellar/index.ts';
-import { Operation } from '../rpc/session.ts';
+import { errorFor, outcomeUnknown } from '../rpc/session.ts';
 import type { Invoker } from './invoker.ts';
 import { describeCall } from './link.ts';
 import type { IsAnyCommitted } from './open_conditions.ts';
@@ -152,22 +151,15 @@ class WriteGroup {
       const { write, resolve, reject } = this.#end(response[i] as number);
       const outcome = response[i + 1] as SentOutcome;
       if (typeof outcome === 'bigint' || !isError(outcome)) resolve(outcome);
-      else reject(this.#isInDoubt ? this.#unknown(write, outcome) : outcome);
+      else reject(this.#isInDoubt ? outcomeUnknown(describeWrite(write), outcome) : outcome);
     }
-  }
-
-  #unknown(write: SentWrite, cause: Error): Error {
-    const { session, limits } = this.#invoker;
-    return new Operation(session, describeWrite(write), limits).unknown(cause);
   }
 
   /** Each write gets an error of its own, which names it, and whose stack leads to its caller. */
   #failRest(error: unknown): void {
     const isOfOne = this.#members.length === 1 && !this.#isInDoubt;
     const errorOf = ({ write }: Member): unknown =>
-      isOfOne
-        ? error
-        : renamed(error, describeCall(this.#target, this.#method), describeWrite(write));
+      isOfOne ? error : errorFor(describeWrite(write), error);
     for (const [index, member] of this.#members.entries())
       if (member !== null) this.#end(index).reject(errorOf(member));
   }
@@ -183,13 +175,3 @@ class WriteGroup {
 
 const describeWrite = ({ table, request }: SentWrite): string =>
   describeCall(['writes', table], (request as WriteRequest).method);
-
-/** Returns a copy of a call's error, and of its causes, with another name for the call. */
-function renamed(error: unknown, from: string, to: string): unknown {
-  if (!(error instanceof StoreException)) return error;
-  const copy = copyError(error);
-  copy.message = error.message.replaceAll(from, () => to);
-  copy.stack = `${error.stack}`.replaceAll(from, () => to);
-  if ('cause' in error) copy.cause = renamed(error.cause, from, to);
-  return copy;
-}

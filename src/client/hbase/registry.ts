@@ -92,13 +92,13 @@ export class Registry {
 
   /** HBase's TLS does not cover ZooKeeper, but a Cellar server's does: it drops the plain attempt. */
   async #readZnode(node: Address, path: string, signal: AbortSignal): Promise<Uint8Array | null> {
-    const { tls } = this.#session.settings;
-    if (this.#isZooKeeperSecure) return readZnode(node, path, signal, tls);
+    const { tls, names } = this.#session.settings;
+    if (this.#isZooKeeperSecure) return readZnode(node, path, signal, names, tls);
     try {
-      return await readZnode(node, path, signal);
+      return await readZnode(node, path, signal, names);
     } catch (error) {
       if (tls === null || !(error instanceof ConnectionException)) throw error;
-      const message = await readZnode(node, path, signal, tls).catch((second: unknown) => {
+      const message = await readZnode(node, path, signal, names, tls).catch((second: unknown) => {
         throw second instanceof ConnectionException ? error : second;
       });
       this.#isZooKeeperSecure = true;

@@ -11,7 +11,7 @@ import {
   ZK_OK,
 } from '../../protocol/hbase/index.ts';
 import { ConnectionException } from '../errors.ts';
-import type { Address } from '../options.ts';
+import type { Address, OptionNames } from '../options.ts';
 import { openSocket, readExactly } from '../rpc/stream.ts';
 
 const SESSION_TIMEOUT_MS = 10_000;
@@ -27,9 +27,10 @@ export async function readZnode(
   address: Address,
   path: string,
   signal: AbortSignal,
+  names: OptionNames,
   tls: ConnectionOptions | null = null,
 ): Promise<Uint8Array | null> {
-  const socket = await openSocket(address, tls, signal);
+  const socket = await openSocket(address, tls, signal, names);
   const foreign = (): Error =>
     new ConnectionException(`${address.key} does not speak ZooKeeper's protocol: check the port`);
   const exchange = async (request: JuteWriter): Promise<Buffer> => {

@@ -48,6 +48,8 @@ export class ApiException extends StoreException {
   readonly code: string;
   readonly retryable: boolean;
   readonly status: number;
+  /** @internal Set if the call needs an administrator, and the caller is none. */
+  declare readonly reason?: 'notAdministrator';
 
   constructor(code: string, message: string, status: number, retryable: boolean) {
     super(message);
@@ -56,6 +58,12 @@ export class ApiException extends StoreException {
     this.retryable = retryable;
   }
 }
+
+/** Returns the refusal of a caller that is no administrator. */
+export const notAdministrator = (code: string, message: string): ApiException =>
+  Object.assign(new ApiException(code, message, 403, false), {
+    reason: 'notAdministrator',
+  } as const);
 
 /** A JSON object of a request or response. */
 export type ApiJson = Readonly<Record<string, unknown>>;
@@ -278,6 +286,9 @@ function refusalOf(status: number, text: string): StoreException {
   }
   const code = typeof body['error'] === 'string' ? body['error'] : 'HTTP';
   const message = textOf(body['message']) ?? textOf(body['data']) ?? `HTTP status ${status}`;
+  // The oracle's routes send no `error`, but the status in Doris's envelope.
+  if (status === 403 && (code === 'FORBIDDEN' || body['code'] === 403))
+    return notAdministrator(code, message);
   if (!CODES.has(code)) {
     return new ApiException(code, message, status, body['retryable'] === true);
   }

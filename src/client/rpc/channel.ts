@@ -146,17 +146,17 @@ export class Channel {
 
   async #open(service: string, authorization: string | undefined): Promise<void> {
     const address = this.#address;
-    const { tls, kerberos, user, dial, connectTimeoutMs } = this.#settings;
+    const { tls, kerberos, user, dial, connectTimeoutMs, names } = this.#settings;
     const timer = this.#env.timers.after(connectTimeoutMs, () => {
       const text = `connection to ${address.key} failed: no response within ${connectTimeoutMs} ms`;
       this.close(new ConnectionException(text));
     });
     try {
       const { signal } = this.#closing;
-      const socket = await (dial?.(signal) ?? openSocket(address, tls, signal));
-      socket.on('error', (error) => this.#lost(socketError(address, error)));
+      const socket = await (dial?.(signal) ?? openSocket(address, tls, signal, names));
+      socket.on('error', (error) => this.#lost(socketError(address, error, names)));
       socket.write(encodePreamble(kerberos === null ? AUTH_SIMPLE : AUTH_KERBEROS));
-      if (kerberos !== null) await authenticate(socket, address, kerberos);
+      if (kerberos !== null) await authenticate(socket, address, kerberos, names);
       const closed = new ConnectionException(`${address.key} closed the connection`);
       if (socket.destroyed) throw closed;
       socket.on('close', () => this.#lost(closed));
@@ -175,10 +175,11 @@ export class Channel {
   #lost(error: Error): void {
     const needsHint = this.#responses === 0 && this.#settings.dial === null;
     if (!needsHint || !(error instanceof ConnectionException)) return this.close(error);
+    const { tls, names } = this.#settings;
     const hint =
-      this.#settings.tls === null
-        ? `It may still be starting. If it requires TLS, pass the option tls. ${this.#portHint}`
-        : 'If it requires a client certificate, pass cert and key in the option tls';
+      tls === null
+        ? `It may still be starting. If it requires TLS, pass ${names.tls}. ${this.#portHint}`
+        : `If it requires a client certificate, pass ${names.clientCertificate}`;
     this.close(new ConnectionException(`${error.message} before its first response. ${hint}`));
   }
 
@@ -229,7 +230,9 @@ export class Channel {
 
   #checkProtocol(length: number): void {
     if (length >>> 16 === TLS_ALERT) {
-      throw new AuthenticationException(`${this.#address.key} requires TLS: pass the option tls`);
+      throw new AuthenticationException(
+        `${this.#address.key} requires TLS: pass ${this.#settings.names.tls}`,
+      );
     }
     if (length > FIRST_FRAME_BYTES_MAX) throw new MalformedMessageException(this.#portHint);
   }
@@ -281,7 +284,7 @@ export class Channel {
     const text = `${this.#address.key} refused the connection: ${errorOfFailure(failure).message}`;
     if (!isSecurityRefusal(failure)) return new ConnectionException(text);
     return new AuthenticationException(
-      `${text}. The cluster requires Kerberos: pass the option kerberos`,
+      `${text}. The cluster requires Kerberos: pass ${this.#settings.names.kerberos}`,
     );
   }
 

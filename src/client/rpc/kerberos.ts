@@ -6,7 +6,7 @@
 import type { Socket } from 'node:net';
 import { StoreException } from '../../io/index.ts';
 import { AuthenticationException, messageOf } from '../errors.ts';
-import type { Address, KerberosOptions } from '../options.ts';
+import type { Address, KerberosOptions, OptionNames } from '../options.ts';
 import { readExactly, withLength } from './stream.ts';
 
 /** The part of the package `kerberos` that is used here. Tokens are in base64. */
@@ -34,8 +34,9 @@ export async function authenticate(
   socket: Socket,
   address: Address,
   options: KerberosOptions,
+  names: OptionNames,
 ): Promise<void> {
-  const kerberos = await loadPackage();
+  const kerberos = await loadPackage(names);
   const service = `${options.service ?? 'hbase'}@${options.host ?? address.host}`;
   const send = (token: string | null): void =>
     void socket.write(withLength(Buffer.from(token ?? '', 'base64')));
@@ -47,7 +48,7 @@ export async function authenticate(
     let challenge = '';
     do {
       send(await client.step(challenge));
-      challenge = await readToken(socket, address);
+      challenge = await readToken(socket, address, names);
     } while (!client.contextComplete);
     const offer = Buffer.from(await client.unwrap(challenge), 'base64');
     if (((offer[0] ?? 0) & NO_SECURITY_LAYER) === 0) {
@@ -65,25 +66,25 @@ export async function authenticate(
   }
 }
 
-async function loadPackage(): Promise<KerberosPackage> {
+async function loadPackage(names: OptionNames): Promise<KerberosPackage> {
   try {
     const loaded = (await import(PACKAGE_NAME)) as KerberosPackage & { default?: KerberosPackage };
     return loaded.default ?? loaded;
   } catch (error) {
     throw new AuthenticationException(
-      `the option kerberos needs the package kerberos, which failed to load (npm install kerberos): ${messageOf(error)}`,
+      `${names.kerberos} needs the package kerberos, which failed to load (npm install kerberos): ${messageOf(error)}`,
       { cause: error },
     );
   }
 }
 
-async function readToken(socket: Socket, address: Address): Promise<string> {
+async function readToken(socket: Socket, address: Address, names: OptionNames): Promise<string> {
   const readInt = async (): Promise<number> =>
     (await readExactly(socket, 4, address)).readInt32BE();
   const readSized = async (): Promise<Buffer> => {
     const length = await readInt();
     if (length === SWITCH_TO_SIMPLE) {
-      throw new Error('the server has no Kerberos. Connect without the option kerberos');
+      throw new Error(`the server has no Kerberos. Connect without ${names.kerberos}`);
     }
     if (length < 0 || length > TOKEN_LENGTH_MAX) throw new Error('the server does not speak SASL');
     return readExactly(socket, length, address);

@@ -1,4 +1,5 @@
 /** The sockets of one connection, and the retries of its operations. */
+import { copyError } from '../../base/model/conveniences.ts';
 import { NO_BYTES, putU32, putU64, u64 } from '../../base/cell/index.ts';
 import { COMPILED_CODE, StoreException, withCallers } from '../../io/index.ts';
 import { StoreClosedException } from '../../base/model/index.ts';
@@ -272,10 +273,7 @@ export class Operation {
   }
 
   unknown(cause: unknown): OutcomeUnknownException {
-    return new OutcomeUnknownException(
-      `${this.what} may or may not have been applied: ${messageOf(cause)}. Read before repeating it`,
-      { cause },
-    );
+    return outcomeUnknown(this.what, cause);
   }
 
   /** Waits before a retry. Throws TimeoutException, StoreClosedException or the signal's reason. */
@@ -348,11 +346,35 @@ export class Operation {
   }
 
   #timedOut(): TimeoutException {
-    const cause = this.#lastFailure;
-    const text = `${this.what} timed out after ${this.#timeoutMs} ms`;
-    if (cause === null) return new TimeoutException(text);
-    return new TimeoutException(`${text}: ${messageOf(cause)}`, { cause });
+    return timedOut(this.what, this.#timeoutMs, this.#lastFailure);
   }
+}
+
+/** The hidden member of an error that names its operation. It makes that error for another name. */
+const REMAKE = Symbol('remake');
+
+const remakable = <E extends Error>(error: E, remake: (what: string) => E): E =>
+  Object.defineProperty(error, REMAKE, { value: remake });
+
+export function outcomeUnknown(what: string, cause: unknown): OutcomeUnknownException {
+  const text = `${what} may or may not have been applied: ${messageOf(cause)}. Read before repeating it`;
+  const error = new OutcomeUnknownException(text, { cause });
+  return remakable(error, (other) => outcomeUnknown(other, errorFor(other, cause)));
+}
+
+function timedOut(what: string, timeoutMs: number, cause: unknown): TimeoutException {
+  const text = `${what} timed out after ${timeoutMs} ms`;
+  const error =
+    cause === null
+      ? new TimeoutException(text)
+      : new TimeoutException(`${text}: ${messageOf(cause)}`, { cause });
+  return remakable(error, (other) => timedOut(other, timeoutMs, errorFor(other, cause)));
+}
+
+/** Returns a new error for `what`, which is one of the operations of a call that failed with `error`. */
+export function errorFor(what: string, error: unknown): unknown {
+  if (!(error instanceof StoreException)) return error;
+  return (error as { [REMAKE]?: (what: string) => Error })[REMAKE]?.(what) ?? copyError(error);
 }
 
 const UNIT_MS: Readonly<Record<string, number>> = {

@@ -3,7 +3,7 @@ import { connect, isIP } from 'node:net';
 import type { Socket } from 'node:net';
 import type { ConnectionOptions as NodeTlsOptions } from 'node:tls';
 import { AuthenticationException, ConnectionException } from '../errors.ts';
-import type { Address } from '../options.ts';
+import type { Address, OptionNames } from '../options.ts';
 
 const KEEP_ALIVE_MS = 30_000;
 
@@ -16,12 +16,16 @@ const REASONS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Returns a socket's error as ours. An alert or a bad certificate is an AuthenticationException. */
-export function socketError(address: Address, error: Error & { code?: string }): Error {
+export function socketError(
+  address: Address,
+  error: Error & { code?: string },
+  names: OptionNames,
+): Error {
   const code = error.code ?? '';
   if (/^ERR_(SSL|TLS|OSSL)|CERT|SIGNATURE|ISSUER/.test(code)) {
     const reason = (error as { reason?: string }).reason ?? error.message;
     return new AuthenticationException(
-      `TLS with ${address.key} failed: ${reason}. Check that the server has TLS on, and ca, cert and key of the option tls`,
+      `TLS with ${address.key} failed: ${reason}. Check that the server has TLS on, and ${names.certificates}`,
       { cause: error },
     );
   }
@@ -39,6 +43,7 @@ export async function openSocket(
   address: Address,
   tls: NodeTlsOptions | null,
   signal: AbortSignal,
+  names: OptionNames,
 ): Promise<Socket> {
   const { host, port } = address;
   const secure = tls === null ? null : await import('node:tls');
@@ -49,13 +54,13 @@ export async function openSocket(
       const name = isIP(host) === 0 ? { servername: host } : {};
       socket = secure?.connect({ ...name, ...tls, host, port }) ?? connect({ host, port });
     } catch (error) {
-      return reject(socketError(address, error as Error));
+      return reject(socketError(address, error as Error, names));
     }
     signal.addEventListener('abort', () => {
       socket.destroy();
       reject(signal.reason as Error);
     });
-    socket.on('error', (error) => reject(socketError(address, error)));
+    socket.on('error', (error) => reject(socketError(address, error, names)));
     socket.once(secure === null ? 'connect' : 'secureConnect', () => {
       resolve(socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS));
     });

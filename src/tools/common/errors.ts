@@ -25,6 +25,9 @@ export function requireFolder(env: Env, what: string): void {
   );
 }
 
+/** The errors that name their writer. A stopped store throws one error to all its callers. */
+const NAMED = new WeakSet<Error>();
+
 /**
  * Runs `write`, and adds this process and its user to an error of files, buckets or backups. The
  * caller may be a command of another user, with other mounts and other keys.
@@ -35,10 +38,9 @@ export async function namingWriter<T>(env: Env, write: () => Promise<T>): Promis
   } catch (error) {
     const isOfPlace = error instanceof IoException || error instanceof BackupException;
     // A simulated disk has no users.
-    if (isOfPlace && env.fs.hasSymbolicLinks === true) {
-      const note = ` (the writer was ${describeOwnProcess()})`;
-      // A stopped store throws one error to all its callers.
-      if (!error.message.endsWith(note)) error.message += note;
+    if (isOfPlace && env.fs.hasSymbolicLinks === true && !NAMED.has(error)) {
+      NAMED.add(error);
+      error.message += ` (the writer was ${describeOwnProcess()})`;
     }
     throw error;
   }

@@ -3,12 +3,12 @@ import { InterruptedIOException } from '../common/index.ts';
 import type { Work } from '../common/index.ts';
 import { AuthenticationException, connect } from '../../client/index.ts';
 import type { ClusterConnection, ConnectOptions, RemoteConnection } from '../../client/index.ts';
-import { admitHBaseClients, credentialsRefusal } from '../../protocol/cellar/index.ts';
+import { admitHBaseClients } from '../../protocol/cellar/index.ts';
 import { MigrationException } from './errors.ts';
 import type { LocalStore } from './local_store.ts';
 
 /** The options of `connect` that can be sent as JSON. */
-export type ClusterOptions = Omit<ConnectOptions, 'signal' | 'env' | 'native'>;
+export type ClusterOptions = Omit<ConnectOptions, 'signal' | 'env' | 'native' | 'isCommand'>;
 
 const STOP_CHECK_MS = 100;
 const CLEANUP_TIMEOUT_MS = 30_000;
@@ -51,11 +51,8 @@ export async function withCluster<T>(
 
 /** Connects and throws as `connect` does, but does not ask for a login, which no flag can give. */
 export function connectToCluster(url: string, options: ConnectOptions): Promise<RemoteConnection> {
-  return connect(url, options).catch((error: unknown) => {
-    const lacksLogin =
-      error instanceof AuthenticationException &&
-      error.message.includes(credentialsRefusal(undefined));
-    if (!lacksLogin) throw error;
+  return connect(url, { ...options, isCommand: true }).catch((error: unknown) => {
+    if (!(error instanceof AuthenticationException && error.reason === 'noLogin')) throw error;
     throw new AuthenticationException(
       `${url} needs a password or token, and push and pull cannot send one: let that server ${admitHBaseClients()}`,
     );

@@ -75,6 +75,7 @@ test('TLS, Kerberos and credentials become options of connect', async () => {
     user: 'a:b:c',
   };
   expect(await connectOptionsOf(flags, io)).toEqual({
+    isCommand: true,
     tls: { ca: pem('ca'), cert: pem('cert'), key: pem('key'), passphrase: 'words' },
     kerberos: { service: 'hb' },
     user: 'a',

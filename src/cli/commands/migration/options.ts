@@ -38,7 +38,12 @@ export function storeFlagsOf(flags: MigrationFlags): TargetOptions {
 
 /** Returns the options for the cluster, which never gets the credentials of the store's server. */
 export async function clusterOptionsOf(flags: MigrationFlags, io: CliIo): Promise<ClusterOptions> {
-  const { credentials: _credentials, user: _user, ...options } = await connectOptionsOf(flags, io);
+  const {
+    credentials: _credentials,
+    user: _user,
+    isCommand: _isCommand,
+    ...options
+  } = await connectOptionsOf(flags, io);
   return flags.clusterUser === undefined ? options : { ...options, user: flags.clusterUser };
 }
 

@@ -185,8 +185,8 @@ export async function viewOfFolder(
 /** Throws the error of a view of the data folder `dir`, with damage at the file's real path. */
 export function throwForFolder(error: unknown, dir: string): never {
   if (!(error instanceof CorruptionException) || !error.path.startsWith(VIEW_STORE)) throw error;
-  const what = error.message.slice(0, error.message.lastIndexOf(` in ${error.path}`));
-  throw new CorruptionException(what, dir + error.path.slice(VIEW_STORE.length), error.offset);
+  const { what, path, offset } = error;
+  throw new CorruptionException(what, dir + path.slice(VIEW_STORE.length), offset);
 }
 
 /** Returns the folder of backups and the chosen id; null if `dir` holds no backup. */

@@ -3,22 +3,35 @@ import { pino } from 'pino';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { errorText } from '../../../../src/cli/runtime/output.ts';
 import { onHangup } from '../../../../src/cli/runtime/hangup.ts';
+import type { CliIo } from '../../../../src/cli/runtime/context.ts';
+import { connectTo } from '../../../../src/cli/targets/connect_options.ts';
+import { addLoginRemedy } from '../../../../src/cli/targets/login_remedy.ts';
 import { connectOverHttp } from '../../../../src/client/http_tunnel.ts';
-import { ConnectionException, connect } from '../../../../src/client/index.ts';
-import { ApiClient } from '../../../../src/client/http/index.ts';
+import { ConnectionException } from '../../../../src/client/index.ts';
+import { ApiClient, ApiException } from '../../../../src/client/http/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { watchCluster } from '../../../../src/server/gateway/cluster_watch.ts';
 import { startServer } from '../../../../src/server/index.ts';
+import { connectToCluster } from '../../../../src/tools/migration/index.ts';
 
 const env = realEnv({ workersMax: 0 });
+const IO = { env, variables: {} } as CliIo;
+const failureOf = (call: Promise<unknown>) =>
+  call.then(
+    () => null,
+    (error: Error) => error,
+  );
 
 test('a URL with the port of another protocol gets the right scheme', async () => {
   await using server = await startServer({ rpc: { port: 0 }, zookeeper: { port: 0 } });
   const { rpc, zookeeper } = server.addresses;
-  const error = await connect(`hbase+rpc://${zookeeper}`).catch((thrown: unknown) => thrown);
-  expect(errorText(error, false)).toContain(
-    `pass --tls. If this is ZooKeeper's port, use hbase+zk://${zookeeper}`,
-  );
+  const url = `hbase+rpc://${zookeeper}`;
+  // Push and pull make their own connection, perhaps in a server.
+  for (const connecting of [() => connectTo(url, {}, IO), () => connectToCluster(url, {})]) {
+    expect(errorText(await failureOf(connecting()), false)).toContain(
+      `pass --tls. If this is ZooKeeper's port, use hbase+zk://${zookeeper}`,
+    );
+  }
   const api = new ApiClient({ url: `http://${rpc}`, env });
   await expect(api.get('/api/status')).rejects.toThrow('use an hbase+rpc:// URL');
 });
@@ -32,6 +45,32 @@ test.each([
   const url = server.addresses.http!;
   await expect(new ApiClient({ url, env, credentials }).get('/api/tables')).rejects.toThrow(reason);
   await expect(connectOverHttp(url, { credentials })).rejects.toThrow(reason);
+});
+
+test("only a refusal for lack of an administrator's rights asks for that login", async () => {
+  const users = [{ name: 'a', password: 'b' }];
+  await using server = await startServer({ port: 0, auth: { users } });
+  const url = server.addresses.http!;
+  const credentials = { user: 'a', password: 'b' };
+  const api = new ApiClient({ url, env, credentials });
+  const textOf = async (call: Promise<unknown>): Promise<string> => {
+    const error = await failureOf(call);
+    addLoginRemedy(error, { user: 'a:b' }, null);
+    return errorText(error, false);
+  };
+  const remedy = ". Pass an administrator's --user";
+  expect(await textOf(api.get('/api/config'))).toContain(
+    `FORBIDDEN: a is not an administrator${remedy}`,
+  );
+  expect(await textOf(api.get('/api/tso'))).toContain(`HTTP: a is not an administrator${remedy}`);
+  expect(await textOf(connectOverHttp(url, { credentials }))).toContain(`is not one${remedy}`);
+  const path = new ApiException(
+    'AccessDeniedException',
+    '/an administrator is not allowed',
+    403,
+    false,
+  );
+  expect(await textOf(Promise.reject(path))).not.toContain(remedy);
 });
 
 test('an outage of the cluster is logged once, and so is its end', async () => {
