@@ -130,8 +130,7 @@ const clearsByDatabase = new WeakMap<object, Clears>();
 /** Returns the clears of a database, or of a sublevel's database. */
 export function clearsOf(level: object): Clears {
   const db = level instanceof AbstractSublevel ? (level.db as object) : level;
-  if (!clearsByDatabase.has(db)) clearsByDatabase.set(db, new Clears());
-  return clearsByDatabase.get(db)!;
+  return clearsByDatabase.getOrInsertComputed(db, () => new Clears());
 }
 
 /** Makes the class of a database or sublevel report its clears and its deferred calls. */

@@ -18,7 +18,7 @@ export class RowKeys {
 
   /** Returns false if it had the row. */
   add(row: Uint8Array): boolean {
-    if (this.#isSmall) {
+    if (this.#isSmall()) {
       if (isListed(this.list, row)) return false;
     } else {
       const { size } = this.byKey;
@@ -29,10 +29,10 @@ export class RowKeys {
   }
 
   hasRow(row: Uint8Array): boolean {
-    return this.#isSmall ? isListed(this.list, row) : this.byKey.has(mapKeyOf(row));
+    return this.#isSmall() ? isListed(this.list, row) : this.byKey.has(mapKeyOf(row));
   }
 
-  get #isSmall(): boolean {
+  #isSmall(): boolean {
     return this.#byKey === null && this.list.length <= COMPARED_ROWS_MAX;
   }
 }

@@ -8,8 +8,7 @@ const QUEUES = new WeakMap<object, KeyedMutex>();
 
 /** Returns the queue of a connection. */
 export function writeQueueOf(db: object): KeyedMutex {
-  if (!QUEUES.has(db)) QUEUES.set(db, new KeyedMutex());
-  return QUEUES.get(db)!;
+  return QUEUES.getOrInsertComputed(db, () => new KeyedMutex());
 }
 
 /** Gives another view of a connection the same queue, and returns that view. */

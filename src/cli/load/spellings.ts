@@ -43,10 +43,7 @@ export class Conventions {
   note(column: string, convention: Convention): void {
     if (!this.#isSurveying || this.#ofColumns.get(column)?.has(convention) === true) return;
     this.#ofFile.add(convention);
-    this.#ofColumns.set(
-      column,
-      (this.#ofColumns.get(column) ?? new Set<Convention>()).add(convention),
-    );
+    this.#ofColumns.getOrInsert(column, new Set()).add(convention);
   }
 
   /** Returns those of a convention and its rival that the column uses, or else the file. */

@@ -219,8 +219,7 @@ export class TypedFields {
 
   /** Two spellings of one field would overwrite each other. */
   #claim(column: string, name: string): string {
-    const other = this.#nameOfColumn.get(column) ?? name;
-    this.#nameOfColumn.set(column, other);
+    const other = this.#nameOfColumn.getOrInsert(column, name);
     if (other === name) return column;
     throw new UnreadableFileException(
       `'${other}' and '${name}' of ${this.#source.name} are both ${column}: rename one`,

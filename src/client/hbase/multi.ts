@@ -135,9 +135,7 @@ export class MultiSender {
       if (group === undefined) {
         group = { location, indexes: [], isAtomic };
         if (!isAtomic) plain.set(location.encodedName, group);
-        const groups = servers.get(location.address.key);
-        if (groups === undefined) servers.set(location.address.key, [group]);
-        else groups.push(group);
+        servers.getOrInsert(location.address.key, []).push(group);
       }
       group.indexes.push(index);
     }

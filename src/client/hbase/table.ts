@@ -66,7 +66,7 @@ export class HBaseTable implements TableBackend {
   readonly toRow: (row: Bytes) => Uint8Array = ownRow;
 
   /** An illegal name fails the first operation, as it does on an embedded store. */
-  get #table(): string {
+  #table(): string {
     return (this.#canonical ??= canonicalTableName(this.name));
   }
 
@@ -84,7 +84,7 @@ export class HBaseTable implements TableBackend {
     return this.#call(
       'get',
       {
-        table: this.#table,
+        table: this.#table(),
         row,
         isRepeatable: true,
         decode: readRowResponse,
@@ -115,7 +115,7 @@ export class HBaseTable implements TableBackend {
 
   #toAction(request: BatchRequest): Action {
     const action = toAction(request);
-    this.#cluster.work.check(this.#table, action.mutations);
+    this.#cluster.work.check(this.#table(), action.mutations);
     return action;
   }
 
@@ -144,7 +144,7 @@ export class HBaseTable implements TableBackend {
     const { mutations, isRetried } = withRetries(action, session);
     const mutation = mutations[0]!;
     return this.#call(what, {
-      table: this.#table,
+      table: this.#table(),
       row: mutation.row,
       isRepeatable: isRetried ? 'write' : false,
       decode: readRowResponse,
@@ -161,7 +161,7 @@ export class HBaseTable implements TableBackend {
 
   regions(): Promise<readonly Pick<PortableRegion, 'startKey'>[]> {
     const { session, locator } = this.#cluster;
-    return session.run('regions', this.#limits, (op) => locator.list(op, this.#table));
+    return session.run('regions', this.#limits, (op) => locator.list(op, this.#table()));
   }
 
   #multi(
@@ -174,7 +174,7 @@ export class HBaseTable implements TableBackend {
     return session.run(
       `${what} on table '${this.name}'`,
       this.#limits,
-      (op) => new MultiSender(op, locator, this.#table, sent, isIdempotent).run(),
+      (op) => new MultiSender(op, locator, this.#table(), sent, isIdempotent).run(),
       isPart,
     );
   }
@@ -188,7 +188,7 @@ export class HBaseTable implements TableBackend {
 
   #access(what: string): RowAccess {
     return {
-      table: this.#cluster.session.keyedOf(this.#table),
+      table: this.#cluster.session.keyedOf(this.#table()),
       env: this.#cluster.session.env,
       get: async (row, spec) => (await this.#get(row, getOptions(spec), true)).result,
       scan: (spec) => this.#scan(spec, { type: 'KeyOnlyFilter' }, true).toArray(),
@@ -210,7 +210,7 @@ export class HBaseTable implements TableBackend {
   #mutateRowsIf(request: WriteRequest, { mutations }: Action): Promise<boolean> {
     const call = {
       method: 'mutateRows',
-      table: this.#table,
+      table: this.#table(),
       rows: [...mutations, ...request.conditions].map(({ row }) => row),
       mutations,
       conditions: request.conditions.map(convertCondition),
@@ -235,7 +235,7 @@ export class HBaseTable implements TableBackend {
     given: RegionRequest,
     work: (tx: GroupTransaction) => Promise<T>,
   ): Promise<TransactResult<T>> {
-    const request = { ...given, region: { ...given.region, table: this.#table } };
+    const request = { ...given, region: { ...given.region, table: this.#table() } };
     const context = {
       cluster: this.#cluster,
       limits: this.#limits,
@@ -255,7 +255,7 @@ export class HBaseTable implements TableBackend {
     checkRead(spec);
     const options = encodeScanOptions(spec, toScanFilter(spec) ?? otherwise);
     const limits = withSignal(this.#limits, spec.signal);
-    const source = new RegionScan(this.#cluster, this.#table, limits, spec, options);
+    const source = new RegionScan(this.#cluster, this.#table(), limits, spec, options);
     source.isPart = isPart;
     return remoteScanner(source, spec);
   }

@@ -94,9 +94,7 @@ export class TransactAttempt implements TransactionBackend {
 
   #state(row: Uint8Array): RowState {
     checkRow(row, this.#access.table, this.#region, 'transact');
-    const state = this.#rows.get(latin1(row)) ?? { row, reads: [], writes: [] };
-    this.#rows.set(latin1(row), state);
-    return state;
+    return this.#rows.getOrInsert(latin1(row), { row, reads: [], writes: [] });
   }
 
   nowMs(): number {

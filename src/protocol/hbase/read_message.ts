@@ -139,10 +139,10 @@ class ReadFields {
 
   /** Most gets ask for nothing special: they share one spec, by which their reader knows that it is set for them. */
   spec(): ReadSpec {
-    return this.#isDefault ? READ_DEFAULT : this.#ownSpec();
+    return this.#isDefault() ? READ_DEFAULT : this.#ownSpec();
   }
 
-  get #isDefault(): boolean {
+  #isDefault(): boolean {
     return (
       this.#columns === null &&
       this.#ranges === null &&

@@ -16,8 +16,7 @@ export class CompactionStates {
     work: Promise<void>,
     failed: (error: unknown) => void,
   ): void {
-    const counts = this.#running.get(what) ?? { minor: 0, major: 0 };
-    this.#running.set(what, counts);
+    const counts = this.#running.getOrInsert(what, { minor: 0, major: 0 });
     const kind = isMajor ? 'major' : 'minor';
     counts[kind]++;
     void work.catch(failed).finally(() => {

@@ -60,12 +60,12 @@ export class BatchMemory {
     }
   }
 
-  get #shareBytes(): number {
+  #shareBytes(): number {
     return Math.max(0, Math.floor(SHARE * (this.#pool.freeBytes + this.#chargedBytes)));
   }
 
   #fits(count: number): boolean {
-    return this.#bytes === 0 || this.#bytes + count * CALL_OVERHEAD_BYTES <= this.#shareBytes;
+    return this.#bytes === 0 || this.#bytes + count * CALL_OVERHEAD_BYTES <= this.#shareBytes();
   }
 
   /**
@@ -74,7 +74,7 @@ export class BatchMemory {
    */
   #add(count: number): void {
     this.#bytes += count * CALL_OVERHEAD_BYTES;
-    const added = Math.min(this.#bytes, this.#shareBytes) - this.#chargedBytes;
+    const added = Math.min(this.#bytes, this.#shareBytes()) - this.#chargedBytes;
     this.#chargedBytes += added;
     this.#pool.add(added);
   }

@@ -32,8 +32,7 @@ export class TaskRests implements Rests {
 
   /** Returns the store's rests, for a task that calls `leave` when it has ended. */
   static join(service: RegionService, isStopped: () => boolean): TaskRests {
-    const rests = OF_STORES.get(service) ?? new TaskRests(service);
-    OF_STORES.set(service, rests);
+    const rests = OF_STORES.getOrInsertComputed(service, () => new TaskRests(service));
     rests.#tasks.add(isStopped);
     return rests;
   }

@@ -141,8 +141,7 @@ export class Locks {
     for (const lock of this.#locks.values()) {
       for (const claim of lock.claims) {
         const key = resourceOf(claim);
-        const resource = byResource.get(key) ?? { claim, held: [], waiting: [] };
-        byResource.set(key, resource);
+        const resource = byResource.getOrInsert(key, { claim, held: [], waiting: [] });
         (lock.isHeld ? resource.held : resource.waiting).push(lock);
         if (lock.isHeld && claim.isExclusive) resource.claim = claim;
       }

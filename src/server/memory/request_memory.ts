@@ -75,9 +75,10 @@ export class RequestMemory {
     bytesMax: number = Infinity,
     smallBytes: number = Math.min(SMALL_REQUEST_BYTES, bytesMax / 16),
   ): Pool {
-    if (!this.#pools.has(name))
-      this.#pools.set(name, new Pool(this.#ceiling, bytesMax, smallBytes));
-    return this.#pools.get(name)!;
+    return this.#pools.getOrInsertComputed(
+      name,
+      () => new Pool(this.#ceiling, bytesMax, smallBytes),
+    );
   }
 }
 

@@ -92,7 +92,7 @@ export class RpcConnection implements BudgetUser {
     if (this.#isClosing) return;
     this.#isClosing = true;
     this.#owesFarewell = this.#context.isLocal;
-    if (this.#calls === 0) this.#finish();
+    if (this.#calls() === 0) this.#finish();
   }
 
   /** Closes at once. */
@@ -124,7 +124,7 @@ export class RpcConnection implements BudgetUser {
   }
 
   /** Calls that are not answered yet. */
-  get #calls(): number {
+  #calls(): number {
     return this.#runner?.count ?? 0;
   }
 
@@ -162,7 +162,7 @@ export class RpcConnection implements BudgetUser {
 
   #finish(): void {
     this.#isClosing = true;
-    if (this.#owesFarewell && this.#calls === 0) {
+    if (this.#owesFarewell && this.#calls() === 0) {
       const farewell = new RemoteException('ServerNotRunningYetException', 'the holder is closing');
       this.#output.raw(exceptionFrame(CALL_ID_NONE, exceptionOf(farewell)));
     }
@@ -273,7 +273,7 @@ export class RpcConnection implements BudgetUser {
   #admit(length: number): boolean {
     const { budget } = this.#context;
     const isLarge = length > SMALL_REQUEST_BYTES;
-    const isBulk = isLarge || this.#calls > 0 || this.#hasCalled;
+    const isBulk = isLarge || this.#calls() > 0 || this.#hasCalled;
     if (isBulk && !budget.admit(this, this.#isFirstInLine)) return this.#queue();
     if (isLarge) budget.reserve(this, length);
     this.#isAdmitted = isLarge;
@@ -304,8 +304,8 @@ export class RpcConnection implements BudgetUser {
 
   #onCallEnded(): void {
     // A connection without calls is idle: a small request of it need not wait in line.
-    if (this.#calls === 0) this.#isQueued = false;
-    if (this.#isClosing && this.#calls === 0) this.#finish();
+    if (this.#calls() === 0) this.#isQueued = false;
+    if (this.#isClosing && this.#calls() === 0) this.#finish();
     else if (this.#isPaused) this.#resume();
   }
 
@@ -313,7 +313,7 @@ export class RpcConnection implements BudgetUser {
     // The client may send no further call, whose reading would check the untaken responses.
     const isFull = this.#output.pendingBytes > this.#context.limits.outputBytesMax;
     if (isFull && !this.#isClosing && !this.#socket.destroyed) this.#pauseIfFull();
-    if (this.#calls === 0) this.#flush();
+    if (this.#calls() === 0) this.#flush();
     else this.#flushSoon();
   }
 
@@ -378,7 +378,7 @@ export class RpcConnection implements BudgetUser {
 
   #mayCall(): boolean {
     if ((this.#runner?.getCount ?? 0) >= (this.#isPaused ? GETS_MAX / 2 : GETS_MAX)) return false;
-    return this.#context.budget.mayCall(this.#calls, this.#resumeLater);
+    return this.#context.budget.mayCall(this.#calls(), this.#resumeLater);
   }
 
   readonly #resumeLater = (): void => this.#resume();

@@ -76,11 +76,7 @@ export function among(cells: readonly RawCell[]): (cell: RawCell) => boolean {
   const keyOf = ({ row, family, qualifier, ts }: RawCell): string =>
     `${ts} ${row.length} ${keyText(row)}${family}:${keyText(qualifier)}`;
   const values = new Map<string, Uint8Array[]>();
-  for (const cell of cells) {
-    const key = keyOf(cell);
-    if (!values.has(key)) values.set(key, []);
-    values.get(key)!.push(cell.value);
-  }
+  for (const cell of cells) values.getOrInsert(keyOf(cell), []).push(cell.value);
   return (cell) => values.get(keyOf(cell))?.some((value) => equalBytes(value, cell.value)) === true;
 }
 

@@ -35,8 +35,7 @@ export class FeedBatch {
   add(cell: ChangeCell, tso: bigint, isOrdered: boolean): void {
     const { table, family, ts, type } = cell;
     const row = keyText(cell.row);
-    const writes = this.#writes.get(table) ?? [];
-    this.#writes.set(table, writes);
+    const writes = this.#writes.getOrInsert(table, []);
     const index = isOrdered ? this.#chooseWrite(`${table} ${row}`, tso, type === 'Put') : 0;
     const key = `${type} ${ts} ${row.length} ${row}${family}:${keyText(cell.qualifier)}`;
     (writes[index] ??= new Map<string, ChangeCell>()).set(key, cell);

@@ -39,8 +39,7 @@ export class Shipment {
   async apply(edit: ShippedEdit, write: () => Promise<void>, signal: AbortSignal): Promise<void> {
     const { table } = edit;
     const engine = this.#engine;
-    if (!this.#copies.has(table)) this.#copies.set(table, readFollowedCopy(engine, table));
-    const copy = this.#copies.get(table) ?? null;
+    const copy = this.#copies.getOrInsertComputed(table, () => readFollowedCopy(engine, table));
     try {
       if (copy === null || !isBeforeCopy(edit, copy)) {
         if (this.#isCopyGone(table)) {

@@ -104,8 +104,7 @@ class Decoder {
 
   /** Adds the fields of the reader's message to `members`, and returns that. */
   read(name: string, reader: ProtoReader, members: Members): Members {
-    const fields = this.#fields.get(name) ?? fieldsOf(name);
-    this.#fields.set(name, fields);
+    const fields = this.#fields.getOrInsertComputed(name, fieldsOf);
     for (const { key, isList } of fields) if (isList) members[key] ??= [];
     while (this.#next(reader)) {
       const field = fields.find(({ number }) => number === reader.field);

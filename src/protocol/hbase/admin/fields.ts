@@ -21,9 +21,7 @@ export class Fields {
     try {
       for (let count = 0; reader.next(); count++) {
         if (count === FIELDS_MAX) throw malformed(`it has more than ${FIELDS_MAX} fields`);
-        const kept = this.#values.get(reader.field);
-        if (kept === undefined) this.#values.set(reader.field, [valueOf(reader)]);
-        else kept.push(valueOf(reader));
+        this.#values.getOrInsert(reader.field, []).push(valueOf(reader));
       }
     } catch (error) {
       throw error instanceof MalformedMessageException ? malformed(error) : error;

@@ -141,9 +141,7 @@ function checkAndDelete(table: PortableTable, { row, cells }: GivenRow): Promise
     return checkAndMutate(table, row, expected, [{ delete: row, spec }]);
   }
   const byTimestamp = new Map<bigint, Uint8Array[]>();
-  for (const { ts, column } of cells.slice(0, -1)) {
-    if (byTimestamp.get(ts)?.push(column) === undefined) byTimestamp.set(ts, [column]);
-  }
+  for (const { ts, column } of cells.slice(0, -1)) byTimestamp.getOrInsert(ts, []).push(column);
   const deletes = [...byTimestamp].map(([ts, names]): Mutation => {
     const { families = [], columns: versions = [] } = selectColumns(names);
     return { delete: row, spec: { families, versions, ...at(ts) } };

@@ -195,9 +195,8 @@ function deletesOf(deletion: Decoded<typeof DELETE_FIELDS>): Mutation[] {
     if (type === 'familyVersions' && ts === undefined) {
       throw new IllegalArgumentException(`DELETE_FAMILY_VERSION needs a timestamp in each column`);
     }
-    const names = byTimestamp.get(ts ?? LATEST) ?? [];
+    const names = byTimestamp.getOrInsert(ts ?? LATEST, []);
     names.push(isOfFamilies ? family : [family, qualifier ?? NO_BYTES]);
-    byTimestamp.set(ts ?? LATEST, names);
   }
   return [...byTimestamp].map(([ts, names]) => deleteOf({ [type]: names, ts }));
 }
