@@ -1,5 +1,7 @@
 // Applies a mutant to the text of its source file.
-import { readSource } from './sim_build.mjs';
+import { readFileSync } from 'node:fs';
+
+export const readSource = (name) => readFileSync(new URL(`../../${name}`, import.meta.url), 'utf8');
 
 /** Matches the text whatever the formatter made of its blanks. */
 function pattern(text) {

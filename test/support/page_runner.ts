@@ -2,10 +2,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { stripTypeScriptTypes } from 'node:module';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import ts from 'typescript';
 import { expect, onTestFinished } from 'vitest';
 import { programOf, readMethods } from './docstring_examples.ts';
 import { ROOT, blocksOf, pagesIn, type Block } from './pages.ts';
@@ -57,10 +57,6 @@ function shellOf(code: string, blockIndex: number): string {
   return checked.join('\n');
 }
 
-/** Returns a block as JavaScript. It keeps the imports that only later blocks use. */
-const withoutTypes = (code: string): string =>
-  ts.transpile(code, { target: ts.ScriptTarget.ESNext, verbatimModuleSyntax: true });
-
 export type Example = Pick<Block, 'language' | 'code' | 'file'>;
 
 /** Returns the page's script and, by file name, its files, programs and expected outputs. */
@@ -91,7 +87,10 @@ function planOf(blocks: readonly Example[]) {
       script += `node ${programs.at(-1)} >${programs.at(-1)}.out\n`;
     }
     const name = current[language];
-    files.set(name, (files.get(name) ?? '') + (language === 'ts' ? withoutTypes(code) : code));
+    files.set(
+      name,
+      (files.get(name) ?? '') + (language === 'ts' ? stripTypeScriptTypes(code) : code),
+    );
   }
   return { script, files, programs, outputs };
 }

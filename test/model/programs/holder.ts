@@ -39,7 +39,7 @@ export function holderProcess(libraryUrl: string, execArgv = process.execArgv): 
     if (running === null) {
       // Node parses these certificates at each start.
       const options = { execArgv, env: { ...process.env, NODE_EXTRA_CA_CERTS: '' } };
-      const child = fork(new URL('holder_main.js', import.meta.url), [libraryUrl], options);
+      const child = fork(new URL('holder_main.ts', import.meta.url), [libraryUrl], options);
       running = { child, exit: once(child, 'exit') };
     }
     running.child.send([frozenMs(), ...request]);

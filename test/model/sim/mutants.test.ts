@@ -1,7 +1,6 @@
 /** Only the full run tries the mutants, so the gate finds those that a change has made stale. */
 import { expect, test } from 'vitest';
-import { mutated } from '../../support/mutate.mjs';
-import { readSource } from '../../support/sim_build.mjs';
+import { mutated, readSource } from '../../support/mutate.mjs';
 import { MUTANTS } from './all_mutants.mjs';
 
 test.each(MUTANTS)('the mutant $name changes its source file', (mutant) => {

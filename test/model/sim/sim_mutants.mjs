@@ -1,24 +1,21 @@
-// npm run suite -- sim-mutants: makes one-line faults in a scratch copy of the sources, one at a time, and lets the simulator
+// npm run suite -- sim-mutants: makes one-line faults in the sources as they are loaded, one at a time, and lets the simulator
 // look for each. Prints caught or missed; fails if one is missed, or if a text to replace is not there exactly once.
 //   --seeds N: seeds tried a mutant (default 80);  --steps K: operations a seed (default 500);  --only WORD: by name
 //   --from WORD: the first of this name and those behind it;  --quick: the sources as they are need not pass first
 import { spawn } from 'node:child_process';
-import { rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { mutated } from '../../support/mutate.mjs';
-import { newFolder, readSource, sources, transpile, writeBuilt } from '../../support/sim_build.mjs';
 import { MUTANTS } from './all_mutants.mjs';
 import { failedCheck } from './verdict.mjs';
 
 const MAINS = {
-  transactions: 'test/model/two_phase/mutant_main.js',
-  indexes: 'test/model/indexes/mutant_main.js',
-  prepares: 'test/model/indexes/mutant_main.js',
-  batches: 'test/model/indexes/mutant_main.js',
-  builds: 'test/model/indexes/mutant_main.js',
-  conditions: 'test/model/region/conditions/mutant_main.js',
+  transactions: 'test/model/two_phase/mutant_main.ts',
+  indexes: 'test/model/indexes/mutant_main.ts',
+  prepares: 'test/model/indexes/mutant_main.ts',
+  batches: 'test/model/indexes/mutant_main.ts',
+  builds: 'test/model/indexes/mutant_main.ts',
+  conditions: 'test/model/region/conditions/mutant_main.ts',
 };
 
 const TIMEOUT_MS = 600_000;
@@ -30,13 +27,14 @@ function option(name, otherwise) {
 }
 
 /** The result of one run: null if the simulator found nothing. */
-function run(folder, seeds, steps, theme) {
+function run(mutant, seeds, steps, theme) {
   return new Promise((resolve) => {
-    const main = path.join(folder, MAINS[theme] ?? 'test/model/sim/main.js');
+    const main = MAINS[theme] ?? 'test/model/sim/main.ts';
     const what = theme === undefined ? ['--steps', steps] : ['--operator', '--theme', theme];
     const child = spawn(process.execPath, [
       RUNNER,
       main,
+      JSON.stringify(mutant),
       '--keep-going',
       '--seeds',
       seeds,
@@ -74,63 +72,48 @@ const from = option('--from', '');
 const first = MUTANTS.findIndex(({ name }) => name.includes(from));
 const chosen = MUTANTS.slice(first).filter(({ name }) => name.includes(only));
 // All texts are looked up first: a stale one fails at once.
-const waiting = chosen.map((mutant) => ({ mutant, text: mutated(mutant) }));
-const originals = new Map(sources().map((name) => [name, transpile(readSource(name), name)]));
+chosen.forEach(mutated);
+const waiting = [...chosen];
 let missed = 0;
 
 const inWorkers = (job) =>
-  Promise.all(Array.from({ length: Math.min(2, availableParallelism()) }, (_, i) => job(i)));
+  Promise.all(Array.from({ length: Math.min(2, availableParallelism()) }, job));
 
-async function work(label) {
-  const folder = newFolder(label);
-  try {
-    for (const [name, javascript] of originals) writeBuilt(folder, name, javascript);
-    for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-      const { mutant, text } = next;
-      const startMs = performance.now();
-      writeBuilt(folder, mutant.file, transpile(text, mutant.file));
-      const output = await run(
-        folder,
-        option('--seeds', '80'),
-        option('--steps', '500'),
-        mutant.theme,
-      );
-      writeBuilt(folder, mutant.file, originals.get(mutant.file));
-      const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
-      const check = failedCheck(output ?? '');
-      if (check === null) missed++;
-      const miss = output === null ? 'MISSED' : `MISSED, it only crashed: ${summary(output)}`;
-      const verdict = check === null ? miss : `caught, ${check}`;
-      console.log(`${mutant.name} (${seconds} s): ${verdict}`);
-    }
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
+async function work() {
+  for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
+    const startMs = performance.now();
+    const output = await run(
+      mutant,
+      option('--seeds', '80'),
+      option('--steps', '500'),
+      mutant.theme,
+    );
+    const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
+    const check = failedCheck(output ?? '');
+    if (check === null) missed++;
+    const miss = output === null ? 'MISSED' : `MISSED, it only crashed: ${summary(output)}`;
+    const verdict = check === null ? miss : `caught, ${check}`;
+    console.log(`${mutant.name} (${seconds} s): ${verdict}`);
   }
 }
 
 /** The sources as they are must pass, else "caught" would mean nothing. */
 async function checkUnchanged() {
-  const folder = newFolder('unchanged');
-  try {
-    for (const [name, javascript] of originals) writeBuilt(folder, name, javascript);
-    const themes = [...new Set(chosen.map((mutant) => mutant.theme))];
-    let output = null;
-    await inWorkers(async () => {
-      while (output === null && themes.length > 0) {
-        const theme = themes.shift();
-        const found = await run(folder, option('--seeds', '80'), option('--steps', '500'), theme);
-        output ??= found;
-      }
-    });
-    if (output === null) return true;
-    console.log(`the sources as they are fail: ${summary(output)}\n${output.slice(-2000)}`);
-    return false;
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  const themes = [...new Set(chosen.map((mutant) => mutant.theme))];
+  let output = null;
+  await inWorkers(async () => {
+    while (output === null && themes.length > 0) {
+      const theme = themes.shift();
+      const found = await run(null, option('--seeds', '80'), option('--steps', '500'), theme);
+      output ??= found;
+    }
+  });
+  if (output === null) return true;
+  console.log(`the sources as they are fail: ${summary(output)}\n${output.slice(-2000)}`);
+  return false;
 }
 
 if (!process.argv.includes('--quick') && !(await checkUnchanged())) process.exit(1);
-await inWorkers((i) => work(`mutant${i}`));
+await inWorkers(work);
 console.log(`${chosen.length - missed} of ${chosen.length} mutants caught`);
 process.exitCode = missed === 0 ? 0 : 1;
