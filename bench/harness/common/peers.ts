@@ -3,11 +3,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 
-/** The repository's root. This file runs from `bench/peers/dist/bench/harness/common` or, in tests, as source. */
-export const ROOT: string = path.resolve(
-  import.meta.dirname,
-  import.meta.dirname.includes(path.join('peers', 'dist')) ? '../../../../../..' : '../../..',
-);
+/** The repository's root. */
+export const ROOT: string = path.resolve(import.meta.dirname, '../../..');
 
 const PEERS = path.join(ROOT, 'bench', 'peers');
 const requirePeer = createRequire(path.join(PEERS, 'package.json'));

@@ -76,8 +76,8 @@ const say = (line: string): void => void process.stderr.write(`${line}\n`);
 
 function child(step: string): StepResult {
   const config = JSON.stringify({ step, dir, megabytes, rounds });
-  const file = path.join(import.meta.dirname, 'child.js');
-  const run = spawnSync(process.execPath, ['--expose-gc', file, config], {
+  const file = path.join(import.meta.dirname, 'child.ts');
+  const run = spawnSync(process.execPath, [...process.execArgv, '--expose-gc', file, config], {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'inherit'],
   });

@@ -34,7 +34,7 @@ const [store, small, out] = [`${top}/store`, `${top}/small`, `${top}/export`];
 const children = new Set<ChildProcess>();
 
 function start(role: string, dist: string, ...words: string[]): ChildProcess {
-  const child = fork(path.join(import.meta.dirname, 'child.js'), [role, dist, ...words]);
+  const child = fork(path.join(import.meta.dirname, 'child.ts'), [role, dist, ...words]);
   children.add(child);
   return child;
 }

@@ -42,7 +42,7 @@ function run(file: string, args: string[], env = process.env): { ms: number; out
 
 const cellar = (...args: string[]): Measured =>
   JSON.parse(
-    run(process.execPath, [`${import.meta.dirname}/child.js`, ...args]).output,
+    run(process.execPath, [...process.execArgv, `${import.meta.dirname}/child.ts`, ...args]).output,
   ) as Measured;
 
 const rclone = (...args: string[]): number =>

@@ -58,7 +58,7 @@ class StoreProcess implements Contestant {
   }
 
   async start(create: boolean): Promise<void> {
-    this.#child = fork(path.join(import.meta.dirname, 'child.js'));
+    this.#child = fork(path.join(import.meta.dirname, 'child.ts'));
     this.#exited = once(this.#child, 'exit').catch(() => undefined);
     process.once('exit', this.#kill);
     try {

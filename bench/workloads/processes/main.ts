@@ -56,7 +56,7 @@ async function start(dist: string): Promise<ChildProcess[]> {
   const folder = mkdtempSync(path.join(top, 'store-'));
   const group: ChildProcess[] = [];
   for (const role of ['holder', ...Array<string>(PROCESSES).fill('caller')]) {
-    const child = fork(path.join(import.meta.dirname, 'child.js'), [role, dist, folder]);
+    const child = fork(path.join(import.meta.dirname, 'child.ts'), [role, dist, folder]);
     children.add(child);
     group.push(child);
     await answerOf(child);

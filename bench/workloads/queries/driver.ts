@@ -120,7 +120,7 @@ export class QueryDriver {
 
   async #timeSecond(query: Totals, ms: number): Promise<number> {
     this.#store ??= await this.#fill(true);
-    const second = (this.#second ??= fork(path.join(import.meta.dirname, 'second.js')));
+    const second = (this.#second ??= fork(path.join(import.meta.dirname, 'second.ts')));
     const [kind, dist, dir] = [this.#kind, this.#dist, path.join(this.#dir, 'store')];
     second.send({ kind, dist, dir, rows: this.#rows, query, ms } satisfies SecondRequest);
     const [answer] = (await once(second, 'message')) as [number | string];

@@ -256,6 +256,6 @@ for (const [name, value, max] of checks) {
 }
 const caption = `204 writers, 40 slow readers, 72 stalled uploads, 20 vanishing clients a second. Node ${process.versions.node}, ${availableParallelism()} cores for server and clients.`;
 mkdirSync(dirname(flags.plot), { recursive: true });
-writeFileSync(flags.plot, await plot(toPoints(), [from, to], caption));
+writeFileSync(flags.plot, plot(toPoints(), [from, to], caption));
 console.log(`plot: ${flags.plot}`);
 process.exit(checks.every(([, value, max]) => value <= max) ? 0 : 1);

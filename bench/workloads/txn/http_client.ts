@@ -1,4 +1,4 @@
-/** `node http_client.js PORT PATH SECONDS`: 32 connections, each one POST after the other. Prints calls and seconds as JSON. */
+/** `node http_client.ts PORT PATH SECONDS`: 32 connections, each one POST after the other. Prints calls and seconds as JSON. */
 import { connect } from 'node:net';
 
 const CONNECTIONS = 32;

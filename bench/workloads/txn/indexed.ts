@@ -4,7 +4,6 @@
  */
 import { execFile } from 'node:child_process';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { peakRssMiB } from '../../harness/common/machine.ts';
 import type { LoadOperation } from '../../../src/base/model/index.ts';
@@ -84,12 +83,12 @@ export async function indexedIngestion(dir: string, rows: number): Promise<Recor
 
 /** Returns the figures of one prepare, which a new process makes. */
 export async function indexedPrepare(dir: string, rows: number): Promise<Record<string, number>> {
-  const args = [fileURLToPath(import.meta.url), String(rows), dir];
+  const args = [...process.execArgv, import.meta.filename, String(rows), dir];
   const { stdout } = await promisify(execFile)(process.execPath, args);
   return JSON.parse(stdout) as Record<string, number>;
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (import.meta.main) {
   const rows = Number(process.argv[2]);
   const db = await openOrders(process.argv[3]!);
   const txn = await load(db, 0, rows, 0);

@@ -7,7 +7,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { monitorEventLoopDelay, performance } from 'node:perf_hooks';
-import { fileURLToPath } from 'node:url';
 import { peakRssMiB } from '../../harness/common/machine.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import type { LoadOperation } from '../../../src/base/model/index.ts';
@@ -45,7 +44,8 @@ export interface LargeFigures {
 /** Runs it in a child. */
 export function largeTransaction(gb: number): Promise<LargeFigures> {
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [fileURLToPath(import.meta.url), '--gb', String(gb)], {
+    const args = [...process.execArgv, import.meta.filename, '--gb', String(gb)];
+    const child = spawn(process.execPath, args, {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     let text = '';
@@ -165,7 +165,7 @@ async function measure(gb: number, dir: string): Promise<LargeFigures> {
   };
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (import.meta.main) {
   const dir = mkdtempSync(path.join(tmpdir(), 'cellar-bench-large-'));
   try {
     const figures = await measure(Number(argument('--gb') ?? 1), dir);

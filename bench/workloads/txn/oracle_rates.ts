@@ -63,7 +63,7 @@ async function count(
   where: string,
   seconds: number,
 ): Promise<{ calls: number; tookSeconds: number }> {
-  const script = fileURLToPath(new URL('./http_client.js', import.meta.url));
+  const script = fileURLToPath(new URL('./http_client.ts', import.meta.url));
   const child = spawn(process.execPath, [script, String(port), where, String(seconds)], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });

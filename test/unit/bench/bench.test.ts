@@ -160,9 +160,9 @@ test('the plot shows a loss against the best peer, and says what was not measure
   expect(plot.match(/not measured/g)).toHaveLength(PLOTTED.length - 1);
 });
 
-test('the soak, which runs without a compilation of bench/, can load the plotter', async () => {
+test('the soak plots its points', () => {
   const point = { written: 1, offered: 2, refused: 1, rssMib: 3, buffersMib: 1, heapMib: 1 };
   const rest = { sockets: 4, files: 5, readMs: 6, heldMs: 7 };
   const points = [0, 1, 2].map((second) => ({ second, ...point, ...rest }));
-  expect(await plotSoak(points, [1, 2], 'two cores')).toMatch(/^<svg.*Open descriptors/s);
+  expect(plotSoak(points, [1, 2], 'two cores')).toMatch(/^<svg.*Open descriptors/s);
 });
