@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# `npm run release -- VERSION` prepares a release in build/release. It commits, tags and publishes
-# nothing, and can be run again until the version has a tag. Needs Java 17, Maven and Python.
+# `npm run release -- VERSION` prepares a release in build/release. It commits and publishes nothing,
+# and can be run again until the version is listed as released. Needs Java 17, Maven and Python.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 root=$PWD
@@ -9,8 +9,9 @@ if [ $# != 1 ]; then
   exit 2
 fi
 version=$1
-if git rev-parse --quiet --verify "refs/tags/v$version" >/dev/null; then
-  echo "cannot release '$version': it has a tag, so its fixtures must stay as they are" >&2
+commit=$(node -p "require('./test/release/fixture.ts').COMMITS[process.argv[1]] ?? ''" -- "$version")
+if [ -n "$commit" ]; then
+  echo "cannot release '$version': it is commit $commit, so its fixtures must stay as they are" >&2
   exit 2
 fi
 node scripts/release/set_version.mjs "$version"
@@ -67,4 +68,4 @@ npx vitest run test/release/ test/process/{stored_data,migration/released_states
 mv "$out" build/release
 # The checksums come last, so a folder that has them is complete.
 mv "$work/SHA256SUMS" build/release/
-echo "Prepared build/release. Commit the changes, run 'bash .ci/full', and tag v$version."
+echo "Prepared build/release. Continue with the steps under Releasing in scripts/README.md."
