@@ -29,3 +29,9 @@ test('the library requires only packages that are always installed', () => {
   expect(packages).toContain('fastify');
   expect(packages.filter((name) => !(name in dependencies))).toEqual([]);
 });
+
+test("the bundles have no `using`, which Next's webpack and an older Node cannot parse", () => {
+  const hasUsing = (file) =>
+    /^\s*(await )?using \w+ =/m.test(readFileSync(`${BUNDLE}/${file}`, 'utf8'));
+  expect(readdirSync(BUNDLE).filter((file) => file.endsWith('.cjs') && hasUsing(file))).toEqual([]);
+});
