@@ -13,7 +13,7 @@ const TRACED_FILES = [
 ];
 
 /** The text of optional.js, which never runs. Tracers follow its imports; bundlers do not see it. */
-export const OPTIONAL_IMPORTS = `import('@node-rs/crc32');\nimport('@aws-sdk/client-s3');\n`;
+export const OPTIONAL_IMPORTS = `import('@aws-sdk/client-s3');\n`;
 
 export const BUILTIN = 'const __builtin = (name) => process.getBuiltinModule(name);';
 

@@ -1,5 +1,5 @@
 // Unpacks the server's files into a folder that only this user can change. Worker threads,
-// WebAssembly and native modules load from files, so the executable cannot run from memory alone.
+// Workers and WebAssembly load from files, so the executable cannot run from memory alone.
 // The Java kit applies the same rules to the executable itself (PrivateFolder.java).
 import { randomUUID } from 'node:crypto';
 import {
@@ -94,7 +94,7 @@ function throwawayFolder() {
     try {
       rmSync(folder, { recursive: true, force: true });
     } catch {
-      // Windows keeps a loaded native module. That must not change the command's exit status.
+      // Windows keeps a file that is open. That must not change the command's exit status.
     }
   });
   return folder;

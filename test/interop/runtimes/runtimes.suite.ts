@@ -4,7 +4,7 @@
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
@@ -103,10 +103,6 @@ function start(runtime: string, ...args: string[]) {
   const end = () => (child.stdin.end(), exited);
   return { ask, kill, end, readLine, leaveChild };
 }
-
-test('a trace has the native checksums', () => {
-  expect(existsSync(`${top}/traced/node_modules/@node-rs/crc32/index.js`)).toBe(true);
-});
 
 test('Deno with the fewest permissions opens a folder that was not closed', async () => {
   const program = `import { open } from 'cellardb'; await open(Deno.args[0]); console.log('open');`;

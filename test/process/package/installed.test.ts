@@ -3,7 +3,15 @@
  * runner and bundled. Needs a build and the npm registry.
  */
 import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -75,6 +83,13 @@ describe.concurrent('the installed package', { timeout: TIMEOUT_MS }, () => {
     expect(installOutput).not.toContain('cellardb');
     expect(packed).toContain('dist/bundle/core.cjs');
     expect(packed.filter((file) => file.startsWith('bench/'))).toEqual([]);
+  });
+
+  test('has no native code, and none in its dependencies', async () => {
+    const query = ['query', '#cellardb, #cellardb *'];
+    const folders = JSON.parse((await run('npm', query)).out).map((one) => one.path);
+    expect(folders).toContainEqual(expect.stringMatching(/fastify$/));
+    expect(folders.flatMap((cwd) => globSync('**/{*.node,binding.gyp}', { cwd }))).toEqual([]);
   });
 
   test('has bundles instead of modules, and its command runs them under any flag', async () => {
@@ -159,10 +174,9 @@ describe.concurrent('the installed package', { timeout: TIMEOUT_MS }, () => {
     expect(out).toContain('All good!');
   });
 
-  test('has the right types for every kind of module resolution', async () => {
-    expect((await node([tool('attw'), tarball, '--no-definitely-typed'])).out).toContain(
-      'No problems found',
-    );
+  // The resolution `node10` does not read `exports`, so it finds only the main entry.
+  test.each(['--profile=node16', '--entrypoints=.'])('has the right types for %s', async (flag) => {
+    await node([tool('attw'), tarball, '--no-definitely-typed', flag]);
   });
 });
 
