@@ -1,5 +1,5 @@
-// Unpacks the server's files into a folder that only this user can change. Worker threads,
-// Workers and WebAssembly load from files, so the executable cannot run from memory alone.
+// Unpacks the server's files into a folder that only this user can change. Worker threads and
+// WebAssembly load from files, so the executable cannot run from memory alone.
 // The Java kit applies the same rules to the executable itself (PrivateFolder.java).
 import { randomUUID } from 'node:crypto';
 import {

@@ -110,7 +110,7 @@ test('codecs are loaded beside the bundles', async () => {
 
 test('the bundle leaves large packages out, and says whose packages are in it', () => {
   const text = readFileSync(BUNDLE, 'latin1');
-  for (const later of ['fastify', '@rgrove/parse-xml', 'lz4-wasm-nodejs', '@node-rs/crc32']) {
+  for (const later of ['fastify', '@rgrove/parse-xml', 'lz4-wasm-nodejs']) {
     expect(text, later).not.toContain(`require("${later}")`);
   }
   const licences = readFileSync(path.join(DIST, 'bundle/LICENCES.txt'), 'utf8');

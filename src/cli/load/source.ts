@@ -19,17 +19,13 @@ export async function openInput(fs: FileSystem, path: string): Promise<Input> {
   if (stat.isDirectory) throw new IoException(`${path} is a folder, not a file`, path);
   let at = 0;
   async function* read(): AsyncGenerator<Uint8Array> {
-    const handle = await fs.open(path, 'read');
-    try {
-      for (;;) {
-        const buf = Buffer.allocUnsafe(CHUNK_SIZE);
-        const length = await handle.read(buf, at);
-        if (length === 0) return;
-        at += length;
-        yield buf.subarray(0, length);
-      }
-    } finally {
-      await handle.close();
+    await using handle = await fs.open(path, 'read');
+    for (;;) {
+      const buf = Buffer.allocUnsafe(CHUNK_SIZE);
+      const length = await handle.read(buf, at);
+      if (length === 0) return;
+      at += length;
+      yield buf.subarray(0, length);
     }
   }
   return { chunks: unpacked(read(), path), sizeBytes: stat.sizeBytes, readBytes: () => at };

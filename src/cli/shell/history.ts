@@ -33,11 +33,8 @@ export async function writeHistory(
   const text = [...lines].slice(0, HISTORY_MAX).reverse().join('\n');
   const temporary = `${path}.new`;
   await fs.remove(temporary);
-  const handle = await fs.open(temporary, 'create', true);
-  try {
-    await handle.write(Buffer.from(`${text}\n`, 'utf8'), 0);
-  } finally {
-    await handle.close();
-  }
+  await using handle = await fs.open(temporary, 'create', true);
+  await handle.write(Buffer.from(`${text}\n`, 'utf8'), 0);
+  await handle.close();
   await fs.rename(temporary, path);
 }

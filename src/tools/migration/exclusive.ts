@@ -22,10 +22,6 @@ export async function exclusively<T>(
     await env.timers.sleep(50);
   }
   // A hold on the log that keeps nothing serves as the mark.
-  const mark = archive.hold(2n ** 63n - 1n, running);
-  try {
-    return await run();
-  } finally {
-    mark.release();
-  }
+  using _mark = archive.hold(2n ** 63n - 1n, running);
+  return await run();
 }

@@ -1,4 +1,4 @@
-/** Only the full run tries the mutants, so the gate finds those that a change has made stale. */
+/** Only `sim-mutants` tries the mutants, so the gate finds those that a change has made stale. */
 import { expect, test } from 'vitest';
 import { mutated, readSource } from '../../support/mutate.mjs';
 import { MUTANTS } from './all_mutants.mjs';

@@ -52,10 +52,11 @@ test('by words it is the same, at any alignment and behind any bytes', () => {
 
 test('long ranges agree with the definition, with `zlib.crc32c` and without it', async () => {
   expect(zlib).toHaveProperty('crc32c');
-  vi.resetModules();
-  vi.doMock('node:zlib', () => ({ default: {} }));
-  const plain = await import('../../../../src/base/cell/crc32c.ts');
-  vi.doUnmock('node:zlib');
+  // A copy of its own, because the test files of a worker share their modules.
+  const hidden = vi.spyOn(zlib, 'crc32c', 'get').mockReturnValue(undefined);
+  const plain = await import('../../../../src/base/cell/crc32c.ts?plain');
+  expect(hidden).toHaveBeenCalledOnce();
+  hidden.mockRestore();
   const bytes = Uint8Array.from({ length: 4 + 65536 }, (_, i) => i * 151 + (i >> 8));
   const words = new DataView(bytes.buffer, 1);
   const seed = slowCrc32c(bytes.subarray(0, 4));
