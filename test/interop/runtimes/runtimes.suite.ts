@@ -12,7 +12,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ROOT } from '../../support/pages.ts';
 
-const TOOLS = { bun: '1.5.0', deno: '2.9.6', esbuild: '0.28.2', '@vercel/nft': '1.11.23' };
+const TOOLS = { bun: '1.5.0', deno: '2.9.11', esbuild: '0.28.2', '@vercel/nft': '1.11.36' };
 
 const top = mkdtempSync(path.join(tmpdir(), 'cellar-runtimes-'));
 const app = `${top}/installed`;

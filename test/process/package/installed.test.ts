@@ -19,11 +19,11 @@ import { goWholeWay } from './whole_way.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 const TOOLS = {
-  '@arethetypeswrong/cli': '0.18.5',
+  '@arethetypeswrong/cli': '0.18.6',
   esbuild: '0.28.2',
   jest: '30.5.2',
   'jest-environment-jsdom': '30.5.2',
-  jsdom: '26.1.0',
+  jsdom: '31.3.0',
   publint: '0.3.25',
   vitest: '5.1.2',
 };
