@@ -1,5 +1,5 @@
 /**
- * A store for Keyv. Cellar removes each entry when its `ttl` ends.
+ * A store for Keyv 5. Cellar removes each entry when its `ttl` ends.
  *
  *     const table = await declareKeyvTable(await openShared('app.db'));
  *     const cache = new Keyv({ store: new KeyvStore(table), namespace: 'users' });
