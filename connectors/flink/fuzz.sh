@@ -7,7 +7,7 @@ dir=target/fuzz
 mkdir -p $dir/corpus
 mvn -B -q test-compile dependency:build-classpath -Dmdep.outputFile=$dir/path
 for jar in jazzer jazzer-api; do
-  mvn -B -q dependency:copy -Dartifact=com.code-intelligence:$jar:0.24.0 -DoutputDirectory=$dir
+  mvn -B -q dependency:copy -Dartifact=com.code-intelligence:$jar:0.30.0 -DoutputDirectory=$dir
 done
 exec java -XX:+UseSerialGC -cp "$dir/*:target/flink-1.20/classes:target/flink-1.20/test-classes:$(cat $dir/path)" \
   com.code_intelligence.jazzer.Jazzer --target_class=io.cellardb.flink.source.FramesFuzzTest \

@@ -30,7 +30,7 @@
     <left.out>**/JobsTest.java</left.out>
     <left.out.by.client>**/ClientOf26Test.java</left.out.by.client>
     <left.out.by.line>**/lines/*.java</left.out.by.line>
-    <junit5.version>5.11.4</junit5.version>
+    <junit5.version>5.14.5</junit5.version>
     <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
   </properties>
 
