@@ -24,7 +24,7 @@ maven_jars() {
     rm -rf "$dir"
     mkdir -p "$dir"
     printf '%s\n' "$pom" > "$dir/pom.xml"
-    mvn -q -B -f "$dir/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies \
+    mvn -q -B -f "$dir/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
       -DincludeScope=runtime -DoutputDirectory="$dir/lib" >&2
     touch "$dir/done"
   fi

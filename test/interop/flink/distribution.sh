@@ -19,7 +19,7 @@ if [ ! -d "$home" ]; then
   mv wheel/pyflink/conf deps/
   mv wheel/pyflink/bin/* deps/bin/
   chmod +x deps/bin/*
-  mvn -q -B org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy \
+  mvn -q -B org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
     "-Dartifact=org.apache.flink:flink-sql-gateway:$1" -DoutputDirectory=deps/opt >&2
   mv deps "$home"
 fi

@@ -102,7 +102,7 @@ export async function startRealm(folder: string) {
 export async function installWithKerberos(folder: string): Promise<string> {
   const nodeHome = path.resolve(process.execPath, '../..');
   const [modules] = await withLibraries(
-    `modules=$(npm_with kerberos@7.1.0 --ignore-scripts)/node_modules; cd "$modules/kerberos"
+    `modules=$(npm_with kerberos@8.0.0 --ignore-scripts)/node_modules; cd "$modules/kerberos"
     [ -f build/Release/kerberos.node ] || npm exec -c 'node-gyp rebuild --nodedir=${nodeHome}' >&2
     echo "$modules"`,
   );

@@ -11,7 +11,7 @@ if [ ! -f "$cache/done" ] || ! cmp -s "$here/pom.xml" "$cache/pom.xml"; then
   rm -rf "$lib" "$cache/done"
   mkdir -p "$cache"
   cp "$here/pom.xml" "$cache/pom.xml"
-  mvn -q -B -f "$cache/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies \
+  mvn -q -B -f "$cache/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
     -DoutputDirectory="$lib" >&2
   touch "$cache/done"
 fi

@@ -109,7 +109,7 @@ part_mini-cluster() {
 # class_path FOLDER [OPTION…]: prints the class path of the project in that folder.
 class_path() {
   mvn -B -q -f "$@" -Dkit.version="$version" -Dmdep.outputFile="$work/class.path" \
-    org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath >&2
+    org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath >&2
   cat "$work/class.path"
 }
 
@@ -127,7 +127,7 @@ part_spark() {
 part_beam() {
   cd "$work"
   mvn -B -q -f "$root/test/interop/kits/beam" -Dkit.version="$version" -DoutputDirectory="$work/beam" \
-    org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
+    org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies
   if compgen -G 'beam/hbase-*test*'; then
     echo "one of HBase's test jars is on the class path" >&2
     return 1

@@ -3,7 +3,7 @@
 # certificates, with the settings of docs/security.md. Also HBase's slow-log calls. Needs openssl.
 . "$(dirname "$0")/../lib.sh"
 lib=$(java_client_jars 2.6.4-hadoop3)
-gson=$(maven_jars gson com.google.code.gson:gson:2.11.0)
+gson=$(maven_jars gson com.google.code.gson:gson:2.15.0)
 work=$(mktemp -d)
 pids=
 trap 'kill $pids 2>/dev/null || :; wait; rm -rf "$work"' EXIT

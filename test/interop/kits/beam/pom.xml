@@ -10,7 +10,7 @@
   <version>1</version>
 
   <properties>
-    <beam.version>2.68.0</beam.version>
+    <beam.version>2.71.0</beam.version>
   </properties>
 
   <dependencies>
@@ -43,12 +43,12 @@
     <dependency>
       <groupId>org.apache.commons</groupId>
       <artifactId>commons-lang3</artifactId>
-      <version>3.14.0</version>
+      <version>3.22.0</version>
     </dependency>
     <dependency>
       <groupId>org.hamcrest</groupId>
       <artifactId>hamcrest</artifactId>
-      <version>2.2</version>
+      <version>3.0</version>
     </dependency>
     <dependency>
       <groupId>junit</groupId>

@@ -15,12 +15,12 @@
     <dependency>
       <groupId>org.apache.spark</groupId>
       <artifactId>spark-sql_2.12</artifactId>
-      <version>3.5.3</version>
+      <version>3.5.10</version>
     </dependency>
     <dependency>
       <groupId>org.apache.spark</groupId>
       <artifactId>spark-streaming_2.12</artifactId>
-      <version>3.5.3</version>
+      <version>3.5.10</version>
     </dependency>
     <dependency>
       <groupId>org.apache.hadoop</groupId>
