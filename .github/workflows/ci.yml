@@ -27,8 +27,8 @@ jobs:
     timeout-minutes: 20
     steps:
       - run: git config --global core.longpaths true
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
           cache: npm
@@ -47,14 +47,14 @@ jobs:
       image: node:26-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # The suite `last-release` builds an earlier commit.
           fetch-depth: 0
       - run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           apt-get update -qq
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           environment-name: tools
           create-args: --override-channels --channel conda-forge openjdk=25 maven=3.10 python=3.15 pip
@@ -62,7 +62,7 @@ jobs:
       - if: github.event_name != 'workflow_dispatch'
         run: bash .ci/run
       - if: github.event_name == 'workflow_dispatch'
-        uses: actions/setup-go@v6
+        uses: actions/setup-go@v7
         with:
           go-version: '1.27'
           cache: false
