@@ -111,14 +111,10 @@ function addHFile(program: Command, context: CliContext): void {
 
 async function dumpHFile(file: string, flags: DumpFlags, context: CliContext): Promise<void> {
   const printer = context.printer(flags);
-  const reader = await HFileReader.open(context.io.env.fs, file, new BlockCache(CACHE_BYTES));
-  try {
-    const description = await describeHFile(reader, { blocks: flags.blocks === true });
-    printer.either({ ...description }, hfileText(description).trimEnd());
-    if (flags.cells === true) await dumpCells(reader.cursor({ cacheBlocks: false }), printer);
-  } finally {
-    await reader.close();
-  }
+  await using reader = await HFileReader.open(context.io.env.fs, file, new BlockCache(CACHE_BYTES));
+  const description = await describeHFile(reader, { blocks: flags.blocks === true });
+  printer.either({ ...description }, hfileText(description).trimEnd());
+  if (flags.cells === true) await dumpCells(reader.cursor({ cacheBlocks: false }), printer);
   await printer.flush();
 }
 

@@ -3,7 +3,7 @@
  * while it holds a record above a given TSO.
  */
 import { FileNotFoundException } from '../../io/index.ts';
-import type { Env, FileHandle } from '../../io/index.ts';
+import type { Env } from '../../io/index.ts';
 import {
   SEGMENT_HEADER_SIZE,
   claimedRecordSize,
@@ -46,20 +46,14 @@ export async function listSegments(env: Env, dir: string): Promise<ArchivedSegme
 async function describe(env: Env, segment: SurveyedSegment): Promise<ArchivedSegment | null> {
   const { number, path, sizeBytes, header } = segment;
   const record = new LogRecord();
-  let handle: FileHandle;
-  try {
-    handle = await env.fs.open(path, 'read');
-  } catch (error) {
+  await using handle = await env.fs.open(path, 'read').catch((error: unknown) => {
     if (error instanceof FileNotFoundException) return null;
     throw error;
-  }
-  try {
-    const start = new Uint8Array(HEAD_SIZE);
-    const length = await handle.read(start, SEGMENT_HEADER_SIZE);
-    if (claimedRecordSize(start, 0, length) > 0) record.load(start, 0, SEGMENT_HEADER_SIZE);
-  } finally {
-    await handle.close();
-  }
+  });
+  if (handle === null) return null;
+  const start = new Uint8Array(HEAD_SIZE);
+  const length = await handle.read(start, SEGMENT_HEADER_SIZE);
+  if (claimedRecordSize(start, 0, length) > 0) record.load(start, 0, SEGMENT_HEADER_SIZE);
   return {
     number,
     path,

@@ -139,20 +139,16 @@ async function* scanBatches(
   options: ScanOptions,
   limit = Infinity,
 ): AsyncGenerator<RestRow[]> {
-  const scanner = deps.connection.table(name).scan({
+  await using scanner = deps.connection.table(name).scan({
     ...options,
     signal: request.signal,
     ...(limit > 0 && limit < Infinity && { limit }),
     maxResultSizeBytes: FETCH_BYTES,
   });
-  try {
-    for (let left = limit; left > 0;) {
-      const results = await scanner.nextBatch(Math.min(left, FETCH_ROWS));
-      if (results.length === 0) return;
-      left -= results.length;
-      yield results.map((result) => toRow(deps, result));
-    }
-  } finally {
-    await scanner.close();
+  for (let left = limit; left > 0;) {
+    const results = await scanner.nextBatch(Math.min(left, FETCH_ROWS));
+    if (results.length === 0) return;
+    left -= results.length;
+    yield results.map((result) => toRow(deps, result));
   }
 }
