@@ -4,17 +4,16 @@
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { mkdtempSync, readFileSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdtempSync, readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
+import { scratchFolder } from '../support/processes.ts';
 
 const DIST = path.resolve(import.meta.dirname, '../../dist');
 const MAIN = path.join(DIST, 'cli/main.cjs');
 const BUNDLE = path.join(DIST, 'bundle/cellar.cjs');
-const dir = mkdtempSync(path.join(tmpdir(), 'cellar-startup-'));
-afterAll(() => rmSync(dir, { recursive: true, force: true }));
+const dir = scratchFolder(afterAll);
 
 interface Ended {
   readonly status: number | null;

@@ -1,9 +1,7 @@
 /** Stored data opens, whole: a store, backups and exports of each release (test/release). */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import path from 'node:path';
 import fs from 'fs-extra';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import {
   codecs,
   declareTable,
@@ -46,10 +44,10 @@ import {
   RELEASES,
 } from '../release/fixture.ts';
 import type { Release } from '../release/fixture.ts';
+import { scratchFolder } from '../support/processes.ts';
 
 let work: string;
-beforeEach(() => void (work = mkdtempSync(path.join(tmpdir(), 'cellar-release-'))));
-afterEach(() => rmSync(work, { recursive: true, force: true }));
+beforeEach(() => void (work = scratchFolder()));
 
 /** The real machine, a minute after the data was written. */
 const offsetMs = Date.UTC(2024, 0, 1, 0, 1) - Date.now();

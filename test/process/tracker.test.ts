@@ -1,15 +1,13 @@
 /** `examples/tracker.ts` on the built package, on each kind of connection. */
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ROOT } from '../support/pages.ts';
 import { scratchFolder } from '../support/processes.ts';
 
-const project = mkdtempSync(path.join(tmpdir(), 'cellar-tracker-'));
-afterAll(() => rmSync(project, { recursive: true }));
+const project = scratchFolder(afterAll);
 
 let cellar, openTracker;
 // A new user's project: the settings of `tsc --init`, and no other package.

@@ -1,13 +1,12 @@
 /** Kills real processes with `kill -9` at a chosen disk operation of a transaction. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { openEmbedded } from '../../src/embedded/index.ts';
 import { contentOf } from '../support/transactions.ts';
+import { scratchFolder } from '../support/processes.ts';
 
 const CHILD = path.join(import.meta.dirname, 'fixtures', 'txn_until_killed.mjs');
 /** CELLAR_CRASHES=1000 tries them all. */
@@ -28,30 +27,26 @@ async function run(dir: string, spill: number, killAt: number, what: string): Pr
 
 /** What was answered holds; the rows are there once or not at all, in the store, in its past and in the feed. Gives the state. */
 async function judge(dir: string, told: string): Promise<string> {
-  const connection = await openEmbedded(dir, { oracle: { enable_feature_binlog: true } });
-  try {
-    const [found] = await connection.transactions.list();
-    const state = found?.state ?? 'ABORTED';
-    const cells = ROWS.map((row) => `${row} f:q=${row}`);
-    if (told.includes('prepared')) expect(['PREPARED', 'COMMITTED'], dir).toContain(state);
-    if (told.includes('committed')) expect(told, dir).toContain(`committed ${found?.tso}\n`);
-    expect(await contentOf(connection), dir).toEqual(state === 'COMMITTED' ? cells : []);
-    if (state !== 'ABORTED') {
-      const { tso } = await connection.transactions.commit({ label: 'job' });
-      expect(await contentOf(connection, 't', tso! - 1n), dir).toEqual([]);
-      expect(await contentOf(connection, 't', tso!), dir).toEqual(cells);
-    }
-    const fed: string[] = [];
-    for await (const change of connection.changes({ from: 0n })) {
-      if (change.kind === 'gap') fed.push('gap');
-      if (change.kind === 'commit')
-        fed.push(...change.cells.map(({ row }) => Buffer.from(row).toString()));
-    }
-    expect(fed.sort(), dir).toEqual(state === 'ABORTED' ? [] : ROWS);
-    return state;
-  } finally {
-    await connection.close();
+  await using connection = await openEmbedded(dir, { oracle: { enable_feature_binlog: true } });
+  const [found] = await connection.transactions.list();
+  const state = found?.state ?? 'ABORTED';
+  const cells = ROWS.map((row) => `${row} f:q=${row}`);
+  if (told.includes('prepared')) expect(['PREPARED', 'COMMITTED'], dir).toContain(state);
+  if (told.includes('committed')) expect(told, dir).toContain(`committed ${found?.tso}\n`);
+  expect(await contentOf(connection), dir).toEqual(state === 'COMMITTED' ? cells : []);
+  if (state !== 'ABORTED') {
+    const { tso } = await connection.transactions.commit({ label: 'job' });
+    expect(await contentOf(connection, 't', tso! - 1n), dir).toEqual([]);
+    expect(await contentOf(connection, 't', tso!), dir).toEqual(cells);
   }
+  const fed: string[] = [];
+  for await (const change of connection.changes({ from: 0n })) {
+    if (change.kind === 'gap') fed.push('gap');
+    if (change.kind === 'commit')
+      fed.push(...change.cells.map(({ row }) => Buffer.from(row).toString()));
+  }
+  expect(fed.sort(), dir).toEqual(state === 'ABORTED' ? [] : ROWS);
+  return state;
 }
 
 test.each([
@@ -60,8 +55,7 @@ test.each([
 ])(
   'a transaction $kind is whole or absent wherever it is killed',
   async ({ spill }) => {
-    const folder = mkdtempSync(path.join(tmpdir(), 'cellar-txn-kill-'));
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+    const folder = scratchFolder();
     const whole = await run(path.join(folder, 'whole'), spill, 0, 'transact');
     const changes = Number(/changes (\d+)/.exec(whole)![1]);
     const kills = Math.min(changes, KILLS_MAX);

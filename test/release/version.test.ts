@@ -1,10 +1,10 @@
 /** The connector, the kits and the manual name the version of the package. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { PAGES, textOf } from '../support/pages.ts';
+import { scratchFolder } from '../support/processes.ts';
 
 const { version } = JSON.parse(textOf('package.json'));
 
@@ -34,8 +34,7 @@ test('the manual installs this version', () => {
 });
 
 test('a release sets the version everywhere, and takes no number that is used or malformed', () => {
-  const cwd = mkdtempSync(path.join(tmpdir(), 'cellar-version-'));
-  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const cwd = scratchFolder();
   const files = {
     ...Object.fromEntries(PLACES.map(([file]) => [file, textOf(file)])),
     'README.md': 'Install cellardb-7.9.0.tgz. Release 7.9.0 is older.',

@@ -11,10 +11,10 @@ import { onTestFinished } from 'vitest';
 const CLI = path.resolve(import.meta.dirname, '../../dist/cli/main.cjs');
 export const PATIENT = { timeout: 240_000, interval: 20 };
 
-/** Returns a folder that is removed when the test ends. */
-export function scratchFolder(): string {
-  const top = mkdtempSync(path.join(os.tmpdir(), 'cellar-migration-'));
-  onTestFinished(() => rmSync(top, { recursive: true }));
+/** Returns a new folder, which goes at the end of the test, or in the hook that `atEnd` sets. */
+export function scratchFolder(atEnd = onTestFinished): string {
+  const top = mkdtempSync(path.join(os.tmpdir(), 'cellar-scratch-'));
+  atEnd(() => rmSync(top, { recursive: true, force: true }));
   return top;
 }
 

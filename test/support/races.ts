@@ -19,8 +19,7 @@ export function hold<T extends object>(
   fits: (first: unknown) => boolean = () => true,
 ): { readonly reached: Promise<void>; readonly go: () => void } {
   const real = owner[name] as (...args: unknown[]) => Promise<unknown>;
-  let go = (): void => undefined;
-  const held = new Promise<void>((resolve) => (go = resolve));
+  const { promise: held, resolve: go } = Promise.withResolvers<void>();
   const reached = new Promise<void>((resolve) => {
     Reflect.set(owner, name, (...args: unknown[]) => {
       if (!fits(args[0])) return real.apply(owner, args);

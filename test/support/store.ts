@@ -2,7 +2,7 @@
 import { openEngine } from '../../src/core/engine/index.ts';
 import type { EmbeddedConnection, OpenOptions } from '../../src/core/engine/index.ts';
 import type { SimEnv } from '../../src/io/index.ts';
-import type { AsOf, Result, Scanner } from '../../src/base/model/index.ts';
+import type { AsOf, Result } from '../../src/base/model/index.ts';
 
 /** Opens the store in /data of the machine. */
 export function start(env: SimEnv, options: OpenOptions = {}): Promise<EmbeddedConnection> {
@@ -20,13 +20,6 @@ export function cellsOf(results: readonly Result[]): string[] {
   );
 }
 
-/** All results of a scan. */
-export async function resultsOf(scanner: Scanner): Promise<Result[]> {
-  const results: Result[] = [];
-  for await (const result of scanner) results.push(result);
-  return results;
-}
-
 /** Every visible cell of a table. */
 export async function contentOf(
   connection: EmbeddedConnection,
@@ -34,7 +27,7 @@ export async function contentOf(
   asOf?: AsOf,
 ): Promise<string[]> {
   const options = { versions: 10, ...(asOf === undefined ? {} : { asOf }) };
-  return cellsOf(await resultsOf(connection.table(table).scan(options)));
+  return cellsOf(await Array.fromAsync(connection.table(table).scan(options)));
 }
 
 /** All files below the data folders, relative to them. */

@@ -3,7 +3,7 @@
  * a plain copy with sync of the same bytes, an incremental one beside the full one, our Export beside HBase's on the same rows.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
@@ -66,7 +66,8 @@ const megabytes = Number(flags.mb ?? (flags.commands ? 500 : 100));
 const rounds = Number(flags.rounds);
 const hbaseRows = Number(flags['hbase-rows']);
 const only = flags.only?.split(',') ?? null;
-const dir = mkdtempSync(path.resolve(flags.dir, 'cellar-bench-backup-'));
+using scratch = mkdtempDisposableSync(path.resolve(flags.dir, 'cellar-bench-backup-'));
+const dir = scratch.path;
 
 const works: string[][] = [];
 const comparisons: string[][] = [];
@@ -127,8 +128,4 @@ async function runSteps(): Promise<void> {
   record('backup', begun, reportOf(size, works, comparisons), flags.save);
 }
 
-try {
-  await (flags.commands ? runCommands() : runSteps());
-} finally {
-  rmSync(dir, { recursive: true, force: true });
-}
+await (flags.commands ? runCommands() : runSteps());

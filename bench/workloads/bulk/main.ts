@@ -5,7 +5,14 @@
  *     npm run bench -- bulk --sizes [--records 1024000] [--turns 5]
  */
 import assert from 'node:assert/strict';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import {
+  closeSync,
+  mkdtempDisposableSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
@@ -29,7 +36,8 @@ const { values: flags } = parseArgs({
 const RECORDS = Number(flags.records ?? (flags.sizes ? 1_024_000 : 200_000));
 const WORKS = ['CSV load', 'CSV load with two indexes', 'dump as CSV', 'dump as JSON', 'import'];
 
-const top = mkdtempSync(path.join(tmpdir(), 'cellar-bench-bulk-'));
+using scratch = mkdtempDisposableSync(path.join(tmpdir(), 'cellar-bench-bulk-'));
+const top = scratch.path;
 const [csv, dump] = [`${top}/in.csv`, `${top}/dump`];
 
 const dumpedLines = (): string[] => readFileSync(dump, 'utf8').trimEnd().split('\n');
@@ -133,8 +141,4 @@ async function compareWithSqlite3(): Promise<void> {
   record('bulk', run, markdown([title, 'Cellar', '`sqlite3`', 'ratio'], rows), flags.save);
 }
 
-try {
-  await (flags.sizes ? compareSizes(top, RECORDS, Number(flags.turns)) : compareWithSqlite3());
-} finally {
-  rmSync(top, { recursive: true, force: true });
-}
+await (flags.sizes ? compareSizes(top, RECORDS, Number(flags.turns)) : compareWithSqlite3());

@@ -19,8 +19,7 @@ async function results(): Promise<Result[]> {
   for (let i = 0; i < ROWS; i++) {
     await table.put(`user${String(i).padStart(12, '0')}`, { 'f:q': 'v'.repeat(100) });
   }
-  const found: Result[] = [];
-  for await (const result of table.scan()) found.push(result);
+  const found = await Array.fromAsync(table.scan());
   await connection.close();
   return found;
 }

@@ -3,7 +3,7 @@
  *
  *     npm run bench -- service [--part watches|changing|stores] [--rounds 7] [--dir FOLDER]
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
 import { measureStores } from './stores.ts';
@@ -16,12 +16,9 @@ const { values: flags } = parseArgs({
     dir: { type: 'string', default: tmpdir() },
   },
 });
-const folder = mkdtempSync(`${flags.dir}/cellar-bench-service-`);
-try {
-  // The stores come first, because they report the peak memory of this process.
-  if ((flags.part ?? 'stores') === 'stores') await measureStores(`${folder}/stores`);
-  if (flags.part !== 'stores')
-    await measureWatches(`${folder}/watches`, Number(flags.rounds), flags.part);
-} finally {
-  rmSync(folder, { recursive: true });
-}
+using scratch = mkdtempDisposableSync(`${flags.dir}/cellar-bench-service-`);
+const folder = scratch.path;
+// The stores come first, because they report the peak memory of this process.
+if ((flags.part ?? 'stores') === 'stores') await measureStores(`${folder}/stores`);
+if (flags.part !== 'stores')
+  await measureWatches(`${folder}/watches`, Number(flags.rounds), flags.part);

@@ -5,6 +5,7 @@
  *     npm run bench -- tests [--files 20] [--turns 3] [--save]
  */
 import { execFileSync } from 'node:child_process';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
@@ -83,23 +84,20 @@ const run = beginRun({
 });
 const rows: string[][] = [];
 for (const [name, runner] of Object.entries(RUNNERS)) {
-  const home = fs.mkdtempSync(path.join(tmpdir(), 'cellar-suite-'));
-  try {
-    install(home);
-    const [cellar, sqlite] = ['cellar', 'sqlite'].map((store) => writeSuite(home, runner, store));
-    const [first, ...turns] = Array.from({ length: 1 + TURNS }, () => ({
-      peer: sqlite!(),
-      own: cellar!(),
-    }));
-    const median = (of: (turn: (typeof turns)[number]) => number): number =>
-      spreadOf(turns.map(of)).median;
-    const times = [median(({ own }) => own), median(({ peer }) => peer)].map((s) => s.toFixed(1));
-    const ratio = formatRatio(median(({ own, peer }) => peer / own));
-    const cold = [first!.own.toFixed(1), formatRatio(first!.peer / first!.own)];
-    rows.push([name, ...times, ratio, ...cold]);
-  } finally {
-    fs.removeSync(home);
-  }
+  using scratch = mkdtempDisposableSync(path.join(tmpdir(), 'cellar-suite-'));
+  const home = scratch.path;
+  install(home);
+  const [cellar, sqlite] = ['cellar', 'sqlite'].map((store) => writeSuite(home, runner, store));
+  const [first, ...turns] = Array.from({ length: 1 + TURNS }, () => ({
+    peer: sqlite!(),
+    own: cellar!(),
+  }));
+  const median = (of: (turn: (typeof turns)[number]) => number): number =>
+    spreadOf(turns.map(of)).median;
+  const times = [median(({ own }) => own), median(({ peer }) => peer)].map((s) => s.toFixed(1));
+  const ratio = formatRatio(median(({ own, peer }) => peer / own));
+  const cold = [first!.own.toFixed(1), formatRatio(first!.peer / first!.own)];
+  rows.push([name, ...times, ratio, ...cold]);
 }
 const head = ['runner', 'Cellar (s)', 'SQLite (s)', 'ratio', 'first run (s)', 'ratio'];
 record('tests', run, markdown(head, rows), flags.save);

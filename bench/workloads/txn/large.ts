@@ -3,7 +3,7 @@
  * it. Prints JSON. It needs three times its size on the disk.
  */
 import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { monitorEventLoopDelay, performance } from 'node:perf_hooks';
@@ -166,11 +166,7 @@ async function measure(gb: number, dir: string): Promise<LargeFigures> {
 }
 
 if (import.meta.main) {
-  const dir = mkdtempSync(path.join(tmpdir(), 'cellar-bench-large-'));
-  try {
-    const figures = await measure(Number(argument('--gb') ?? 1), dir);
-    process.stdout.write(`${JSON.stringify(figures, null, 2)}\n`);
-  } finally {
-    rmSync(dir, { recursive: true, force: true });
-  }
+  using dir = mkdtempDisposableSync(path.join(tmpdir(), 'cellar-bench-large-'));
+  const figures = await measure(Number(argument('--gb') ?? 1), dir.path);
+  process.stdout.write(`${JSON.stringify(figures, null, 2)}\n`);
 }

@@ -1,5 +1,5 @@
 /** The oracle and two-phase ingestion, beside a bare HTTP server and plain writes in the same run. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
@@ -62,19 +62,16 @@ const TITLES: Readonly<Record<string, string>> = {
   besideStepMaxMs: 'longest delay of the event loop during that commit (ms)',
 };
 
-const dir = mkdtempSync(path.join(tmpdir(), 'cellar-bench-txn-'));
-try {
-  const run = beginRun();
-  const figures = await measure();
-  console.log(figures);
-  const rows = Object.entries(TITLES).map(([key, title]) => [
-    title,
-    formatFigure(figures[key] ?? null),
-  ]);
-  record('txn', run, markdown(['figure', 'Cellar'], rows), values.save);
-} finally {
-  rmSync(dir, { recursive: true, force: true });
-}
+using scratch = mkdtempDisposableSync(path.join(tmpdir(), 'cellar-bench-txn-'));
+const dir = scratch.path;
+const run = beginRun();
+const figures = await measure();
+console.log(figures);
+const rows = Object.entries(TITLES).map(([key, title]) => [
+  title,
+  formatFigure(figures[key] ?? null),
+]);
+record('txn', run, markdown(['figure', 'Cellar'], rows), values.save);
 
 async function measure(): Promise<Record<string, number>> {
   const say = (text: string): void => void process.stderr.write(`${text}\n`);

@@ -1,22 +1,20 @@
 /** Deploys of containers on real object stores. Needs a build, micromamba and Ceph. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { listBackups, realEnv, verifyBackups } from '../../../src/index.ts';
 import { LeaseNote, handOver } from '../../../src/tools/backup/chain/lease_note.ts';
-import { kill } from '../../support/processes.ts';
+import { kill, scratchFolder } from '../../support/processes.ts';
 import { BUCKET } from './minio.ts';
 import { startCeph, startGarage, startSeaweed } from './servers.ts';
 
 const TO = `s3://${BUCKET}/shop`;
 const DEPLOYS = Number(process.env['CELLAR_KILLS'] ?? 25) * 2;
-const root = mkdtempSync(`${tmpdir()}/cellar-deploys-`);
-afterAll(() => rmSync(root, { recursive: true }));
+const root = scratchFolder(afterAll);
 
 /** Prints its rows, and then each new one once that is restorable. */
 const WRITER = `

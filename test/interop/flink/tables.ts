@@ -2,7 +2,7 @@
 import { connect } from '../../../src/client/index.ts';
 import type { RemoteConnection } from '../../../src/client/index.ts';
 import { openEmbedded } from '../../../src/embedded/index.ts';
-import type { Result, TableSpec } from '../../../src/base/model/index.ts';
+import type { TableSpec } from '../../../src/base/model/index.ts';
 import { scratchFolder, serve } from '../../support/processes.ts';
 
 /** Starts a server with these tables, in a process that ends with the test. */
@@ -30,9 +30,7 @@ export async function serveFolder(data: string, ...flags: string[]) {
     connected,
     rows: (table: string) =>
       connected(async (connection) => {
-        const rows: Result[] = [];
-        for await (const row of connection.table(table).scan()) rows.push(row);
-        return rows;
+        return Array.fromAsync(connection.table(table).scan());
       }),
     /** Returns the CREATE TABLE of the table with this name, unless `table-name` gives another. */
     declare(name: string, columns: string, options: Record<string, string> = {}): string {

@@ -51,12 +51,8 @@ async function withRestored<T>(
 ): Promise<T> {
   await env.fs.remove('restored');
   await restoreBackup(env, 'backups', 'restored', options);
-  const restored = await openEngine('restored', { env, ...OPTIONS });
-  try {
-    return await work(restored);
-  } finally {
-    await restored.close();
-  }
+  await using restored = await openEngine('restored', { env, ...OPTIONS });
+  return await work(restored);
 }
 
 describe('states of any moment', () => {

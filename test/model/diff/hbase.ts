@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import path from 'node:path';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { createInterface } from 'node:readline';
 import { realEnv } from '../../../src/io/index.ts';
@@ -108,14 +108,10 @@ export class HBaseSide implements Side {
   }
 
   async #load(table: string, cells: readonly LoadedCell[]): Promise<void> {
-    const folder = await mkdtemp(path.join(tmpdir(), 'hbase-diff-'));
-    try {
-      const paths = await writeLoadFiles(realEnv(), folder, cells);
-      const files = [...paths].map(([family, file]) => [family, `file:${file}`]);
-      await this.#alone(() => this.#one(table, { op: 'load', files }));
-    } finally {
-      await rm(folder, { recursive: true });
-    }
+    await using folder = await mkdtempDisposable(path.join(tmpdir(), 'hbase-diff-'));
+    const paths = await writeLoadFiles(realEnv(), folder.path, cells);
+    const files = [...paths].map(([family, file]) => [family, `file:${file}`]);
+    await this.#alone(() => this.#one(table, { op: 'load', files }));
   }
 
   close(): Promise<void> {

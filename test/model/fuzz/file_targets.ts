@@ -152,8 +152,7 @@ export const exportedCsv: FuzzTarget = {
     const read = async (path: string, header: string): Promise<Buffer | null> => {
       await writeFile(env.fs, path, Buffer.concat([Buffer.from(`${header}\n`), input]));
       return unlessRefused(async () => {
-        const blocks = [];
-        for await (const block of readTextCells(env, 'csv', path)) blocks.push(block);
+        const blocks = await Array.fromAsync(readTextCells(env, 'csv', path));
         return Buffer.concat(blocks);
       });
     };
@@ -175,8 +174,7 @@ export const userText: FuzzTarget = {
     const cut = (input.at(-1) ?? 0) % (input.length + 1);
     const reader = new TextReader([input.subarray(0, cut), input.subarray(cut)], { name: 'f' });
     const inParts = await unlessRefused(async () => {
-      const blocks = [];
-      for await (const block of reader.blocks()) blocks.push(block);
+      const blocks = await Array.fromAsync(reader.blocks());
       return Buffer.concat(blocks);
     });
     assert.deepStrictEqual(inParts, whole);

@@ -136,8 +136,7 @@ export const overlap: Draw = (world) => {
     if (id === undefined || !isIntact(model)) return;
     const child = world.pick(listed.filter(({ parentId }) => parentId !== null));
     const outcome = await world.attempt(async ({ env, work }) => {
-      let onProgress = (): void => undefined;
-      const begun = new Promise<void>((resolve) => (onProgress = resolve));
+      const { promise: begun, resolve: onProgress } = Promise.withResolvers<void>();
       const slowly = { id, onProgress, bytesPerSecondMax: 5000, transactions: 'leave' } as const;
       const restored = restoreBackup(env, dest, '/overlap', { ...slowly, ...work }).finally(
         onProgress,

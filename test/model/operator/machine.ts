@@ -77,8 +77,7 @@ export class Machine {
     const startVirtualMs = this.#env.timers.virtualMs;
     let [isStruck, seen] = [false, 0];
     let left: SimEnv | null = null;
-    let die: (outcome: Outcome<T>) => void;
-    const died = new Promise<Outcome<T>>((resolve) => (die = resolve));
+    const { promise: died, resolve: die } = Promise.withResolvers<Outcome<T>>();
     const ctrlC = new AbortController();
     const process: Process = this.#start((op) => {
       if (!counts(op, process) || seen++ !== strikeAt) return;

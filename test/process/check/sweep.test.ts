@@ -5,10 +5,10 @@
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { afterAll, expect, test } from 'vitest';
 import type { Loss } from '../../../src/storage/check/index.ts';
 import { check, filesIn, repair, rowsIn } from '../../support/check.ts';
+import { scratchFolder } from '../../support/processes.ts';
 
 interface Commit {
   table: string;
@@ -17,8 +17,7 @@ interface Commit {
   tso: string;
 }
 
-const top = fs.mkdtempSync(`${tmpdir()}/cellar-sweep-`);
-afterAll(() => fs.rmSync(top, { recursive: true, force: true }));
+const top = scratchFolder(afterAll);
 
 function modelOf(commits: Commit[]) {
   const rows = new Map<string, string>();

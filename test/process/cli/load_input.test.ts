@@ -1,16 +1,14 @@
 /** `cellar load` of pipes. */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { words } from '../../support/cli.ts';
+import { scratchFolder } from '../../support/processes.ts';
 
 const CLI = new URL('../../../dist/cli/main.cjs', import.meta.url).pathname;
-const dir = mkdtempSync(join(tmpdir(), 'cellar-pipe-'));
-afterAll(() => rmSync(dir, { recursive: true }));
+const dir = scratchFolder(afterAll);
 
 test.each([
   ['checked', '', "printf 'id,a\\nr,1\\nq,2\\n'"],

@@ -1,15 +1,14 @@
 /** The encodings of a shell script, and the kinds of standard input that it comes from. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { CliHarness } from '../../support/cli.ts';
+import { scratchFolder } from '../../support/processes.ts';
 
 const CLI = new URL('../../../dist/cli/main.cjs', import.meta.url).pathname;
-const dir = mkdtempSync(join(tmpdir(), 'cellar-script-'));
-afterAll(() => rmSync(dir, { recursive: true }));
+const dir = scratchFolder(afterAll);
 
 const PUTS = "put 't', 'Möller', 'f:q', 'a'\r\nput 't', 'Müller', 'f:q', 'b'\r\n";
 const BOTH = /^Möller,a\nMüller,b$/m;

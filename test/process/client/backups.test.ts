@@ -1,13 +1,11 @@
 /** Backups and settings of a Cellar server, through `connect()`. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { connect, open, startServer } from '../../../src/index.ts';
+import { scratchFolder } from '../../support/processes.ts';
 
 test('backups and settings', async () => {
-  const top = mkdtempSync(path.join(tmpdir(), 'cellar-served-'));
-  onTestFinished(() => rmSync(top, { recursive: true }));
+  const top = scratchFolder();
   const at = (name: string) => path.join(top, name);
   await using store = await open(at('store'));
   await using server = await startServer({ connection: store, allowedPaths: [top] });

@@ -258,10 +258,7 @@ describe.each(BACKENDS)('$name', (backend) => {
 
   test('the calls of other callers, and those after the work, are not its own', async () => {
     const table = await declared({ expiry: 'record' });
-    const [started, written, ended] = [0, 1, 2].map(() => {
-      let resolve!: () => void;
-      return { promise: new Promise<void>((given) => (resolve = given)), resolve };
-    });
+    const [started, written, ended] = [0, 1, 2].map(() => Promise.withResolvers<void>());
     const other = started!.promise.then(async () => {
       await Promise.all([table.get(A), table.put(NEW, ONE)]);
       written!.resolve();

@@ -1,19 +1,18 @@
 /** `connect()` with TLS, and in a process of its own. Needs openssl and the built output. */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { createServer } from 'node:tls';
 import { promisify } from 'node:util';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import { proxiedServer } from '../../support/proxy.ts';
+import { scratchFolder } from '../../support/processes.ts';
 
 const run = promisify(execFile);
 
 test('TLS with a client certificate', async () => {
-  const folder = mkdtempSync(path.join(tmpdir(), 'cellar-tls-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = scratchFolder();
   const command =
     'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -out cert -subj /CN=test -addext subjectAltName=IP:127.0.0.1';
   await run('openssl', command.split(' '), { cwd: folder });

@@ -25,6 +25,7 @@ import {
 } from '../../../src/io/index.ts';
 import type { Env, FileSystem } from '../../../src/io/index.ts';
 import { expectFault, faultOf } from '../../model/faults/support.ts';
+import { kill } from '../../support/processes.ts';
 
 const HOLDER = path.join(import.meta.dirname, '../fixtures/hold_store.mjs');
 const DIST = path.resolve(import.meta.dirname, '../../../dist/bundle/library.js');
@@ -44,13 +45,6 @@ afterEach(async () => {
   await Promise.all(children.map(kill));
   rmSync(top, { recursive: true });
 });
-
-async function kill(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  const exited = once(child, 'exit');
-  child.kill('SIGKILL');
-  await exited;
-}
 
 async function filled(): Promise<EmbeddedConnection> {
   const store = await openEngine(dir, SMALL);

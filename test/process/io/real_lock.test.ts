@@ -18,6 +18,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { FolderLockedException, realEnv } from '../../../src/io/index.ts';
 import { livenessOf, ownIdentity } from '../../../src/io/lock/process_identity.ts';
 import { lockRealFolder } from '../../../src/io/lock/take.ts';
+import { kill } from '../../support/processes.ts';
 
 const IO = pathToFileURL(path.resolve(import.meta.dirname, '../../../dist/io/index.js')).href;
 const HOLDER = path.join(import.meta.dirname, 'fixtures/hold_lock.mjs');
@@ -39,13 +40,6 @@ afterEach(async () => {
   await Promise.all(children.map(kill));
   rmSync(top, { recursive: true });
 });
-
-async function kill(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  const exited = once(child, 'exit');
-  child.kill('SIGKILL');
-  await exited;
-}
 
 /** Starts a process that tries to take the lock, and gives what it says. */
 async function startHolder(address: string): Promise<{ child: ChildProcess; says: string }> {

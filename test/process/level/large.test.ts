@@ -1,19 +1,16 @@
 /** Values and batches far above the memstores' size, on a real disk. Needs a build. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { open } from '../../../src/index.ts';
 import { CellarLevel } from '../../../src/level/index.ts';
+import { scratchFolder } from '../../support/processes.ts';
 
 const MIB = 2 ** 20;
 const SLOW = { timeout: 280_000 };
 let folder = '';
-beforeEach(() => void (folder = mkdtempSync(path.join(tmpdir(), 'cellar-level-'))));
-afterEach(() => rmSync(folder, { recursive: true, force: true }));
+beforeEach(() => void (folder = scratchFolder()));
 
 const openLevel = () => new CellarLevel<string, Buffer>(folder, { valueEncoding: 'buffer' });
 

@@ -245,8 +245,7 @@ test.each([false, true])('few of a thousand gets run at a time (native: %s)', as
 
 test('a page of a remote feed ends by its bytes', async () => {
   const { store, db, from } = await served();
-  const changes = [];
-  for await (const change of store.changes({ from })) changes.push(change);
+  const changes = await Array.fromAsync(store.changes({ from }));
   // A page also ends when the next change is not ready at once.
   vi.spyOn(store, 'changes').mockImplementation(async function* () {
     yield* changes;

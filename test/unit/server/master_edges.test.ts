@@ -51,8 +51,7 @@ const snapshot = (name: string, table: string): MessageWriter =>
 
 /** The calls have all arrived before the first change of schema is made. */
 async function overlapping(calls: () => Promise<unknown>[]): Promise<string[]> {
-  let go = (): void => undefined;
-  const held = new Promise<void>((resolve) => (go = resolve));
+  const { promise: held, resolve: go } = Promise.withResolvers<void>();
   void store.engine.schema.inOrder(() => held);
   const outcomes = calls().map(outcomeOf);
   await call('IsMasterRunning', new MessageWriter());

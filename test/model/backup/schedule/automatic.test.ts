@@ -17,8 +17,7 @@ const LIMIT = 1 << 20;
 
 /** Stalls the opening of the target's files that match, until `resume`. */
 function stall(site: Site, pattern = /./) {
-  let resume!: () => void;
-  const resumed = new Promise<void>((resolve) => (resume = resolve));
+  const { promise: resumed, resolve: resume } = Promise.withResolvers<void>();
   const reached = new Promise<void>((resolve) => {
     site.beforeOpen = (path) => {
       if (!path.startsWith(TO) || !pattern.test(path)) return undefined;

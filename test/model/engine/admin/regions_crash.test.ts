@@ -121,9 +121,7 @@ const start = (env: SimEnv): Promise<EmbeddedConnection> =>
   });
 
 async function everything(connection: EmbeddedConnection): Promise<Result[]> {
-  const results: Result[] = [];
-  for await (const result of connection.table('t').scan()) results.push(result);
-  return results;
+  return Array.fromAsync(connection.table('t').scan());
 }
 
 /** After a crash: nothing acknowledged is lost, and the regions cover all rows once. */

@@ -92,8 +92,7 @@ export class Container {
 
   /** Stops its timers and requests. A container that is never resumed has been killed. */
   pause() {
-    let open = (): void => undefined;
-    const opened = new Promise<void>((resolve) => (open = resolve));
+    const { promise: opened, resolve: open } = Promise.withResolvers<void>();
     this.#gate ??= { opened, open };
     this.onPause();
   }

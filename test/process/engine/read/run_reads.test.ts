@@ -2,9 +2,6 @@
  * Gets and scans that merge runs of cells, against the same reads through the matcher. A time
  * range that holds every cell changes no result, but keeps a read off the fast path.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openEngine } from '../../../../src/core/engine/index.ts';
 import type { OpenOptions } from '../../../../src/core/engine/index.ts';
@@ -12,6 +9,7 @@ import { memoryEnv, realEnv, seeded } from '../../../../src/io/index.ts';
 import type { SeededRandom } from '../../../../src/io/index.ts';
 import { NotInMemoryException } from '../../../../src/base/model/index.ts';
 import type { Operation, ReadOptions, Result } from '../../../../src/base/model/index.ts';
+import { scratchFolder } from '../../../support/processes.ts';
 
 const ROWS = 300;
 const COLUMNS = ['f:', 'f:a', 'f:ab', 'f:b', 'f:c', 'g:a', 'g:b'];
@@ -40,12 +38,6 @@ async function openStore(options: OpenOptions, family: object, dir = '/data') {
   return store;
 }
 
-function realFolder(): string {
-  const dir = mkdtempSync(path.join(tmpdir(), 'cellar-runs-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
-  return dir;
-}
-
 test.each<[string, OpenOptions, object]>([
   ['small blocks', {}, { BLOCKSIZE: 1024 }],
   [
@@ -60,7 +52,7 @@ test.each<[string, OpenOptions, object]>([
   ],
 ])('gets and scans give what the matcher gives: %s', async (name, options, family) => {
   const random = seeded(name.length);
-  const store = await openStore(options, family, options.env ? realFolder() : undefined);
+  const store = await openStore(options, family, options.env ? scratchFolder() : undefined);
   const table = store.table('t');
   for (let round = 0; round < 3; round++) {
     const written = await table.batch(Array.from({ length: 300 }, () => randomWrite(random)));
@@ -167,7 +159,7 @@ test.each<[object, number]>([
   'getSync reads the disk with blockingReads: %o, cache of %i',
   async (family, blockCacheBytes) => {
     const options = { blockingReads: true, blockCacheBytes, env: realEnv({ workersMax: 0 }) };
-    const store = await openStore(options, family, realFolder());
+    const store = await openStore(options, family, scratchFolder());
     const table = store.table('t');
     const random = seeded(7);
     const asOf = await table.put('r0', { 'f:a': 'first' });
@@ -193,7 +185,7 @@ test.each([
   { options: { blockCacheBytes: 2 ** 26 }, reads: false },
   { options: { blockCacheBytes: 2 ** 26, blockingReads: true }, reads: true },
 ])('the options $options alone decide whether getSync reads files', async ({ options, reads }) => {
-  const [dir, settings] = [realFolder(), { ...options, env: realEnv({ workersMax: 0 }) }];
+  const [dir, settings] = [scratchFolder(), { ...options, env: realEnv({ workersMax: 0 }) }];
   const store = await openStore(settings, { COMPRESSION: 'ZSTD' }, dir);
   const expectRule = (db) => {
     const read = () => db.table('t').getSync('r').text('f:a');

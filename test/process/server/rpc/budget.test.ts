@@ -116,8 +116,7 @@ test('a batch longer than one slice applies its puts in order', async () => {
 /** Makes each increment wait until `release` is called. */
 function holdIncrements() {
   const mutateRow = Reflect.get(ByteRows.prototype, 'mutateRow');
-  let release = (): void => undefined;
-  const gate = new Promise<void>((resolve) => (release = resolve));
+  const { promise: gate, resolve: release } = Promise.withResolvers<void>();
   const counts = { waiting: 0, waitingMax: 0 };
   const spy = vi.spyOn(ByteRows.prototype, 'mutateRow');
   spy.mockImplementation(async function (this: ByteRows, ...args) {

@@ -36,10 +36,7 @@ async function startExport(flags: (tso: bigint) => string) {
   await fill('u', 'o', ['old']);
   const before = await db.snapshot();
 
-  const [blocked, resumed] = [0, 1].map(() => {
-    let resolve: () => void;
-    return { promise: new Promise<void>((done) => (resolve = done)), resolve: () => resolve() };
-  });
+  const [blocked, resumed] = [0, 1].map(() => Promise.withResolvers<void>());
   const open: FileSystem['open'] = async (path, mode) => {
     const file = await env.fs.open(path, mode);
     const write: typeof file.write = async (...args) => {

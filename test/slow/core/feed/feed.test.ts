@@ -11,9 +11,7 @@ import { onStore } from '../../../support/transactions.ts';
 type Line = Record<string, unknown>;
 
 async function changesOf(connection: StoreConnection, from: bigint): Promise<Change[]> {
-  const changes: Change[] = [];
-  for await (const change of connection.changes({ from })) changes.push(change);
-  return changes;
+  return Array.fromAsync(connection.changes({ from }));
 }
 
 function linesOf(

@@ -1,12 +1,11 @@
 /** Intact files under wrong names: they are never read as another file, and a repair loses nothing. */
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { afterAll, expect, test } from 'vitest';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { check, env, filesIn, repair, rowsIn } from '../../../support/check.ts';
+import { scratchFolder } from '../../../support/processes.ts';
 
-const top = fs.mkdtempSync(`${tmpdir()}/cellar-misplaced-`);
-afterAll(() => fs.rmSync(top, { recursive: true, force: true }));
+const top = scratchFolder(afterAll);
 
 function swap(a: string, b: string) {
   fs.renameSync(a, `${top}/x`);

@@ -221,8 +221,7 @@ test.each(['as it is', 'continued', 'merged'])(
 
 test('automatic backups leave it once, and a sync does not wait for that', async () => {
   const site = await beginOldChain();
-  let resume!: () => void;
-  const stalled = new Promise<void>((resolve) => (resume = resolve));
+  const { promise: stalled, resolve: resume } = Promise.withResolvers<void>();
   site.beforeOpen = (path) => path.startsWith(TO) && path.includes('/files/') && stalled;
   await site.open();
   await writeAgain(site);

@@ -91,8 +91,7 @@ test("a typed table stores the forms of HBase's Bytes, and infers its rows", asy
   const row = await people.get('r');
   expect(row).toEqual(values);
   expectTypeOf(row!['f:c']).toEqualTypeOf<bigint | undefined>();
-  const rows = [];
-  for await (const one of people.scan()) rows.push(one);
+  const rows = await Array.fromAsync(people.scan());
   expect(rows).toMatchObject([{ row: 'r', values }]);
   await expect(people.put('r', { 'f:b': 1.5 })).rejects.toThrow(/f:b.*1.5 is not of type int/);
   await people.raw.put('r', { 'f:b': 'x' });
@@ -172,44 +171,39 @@ test.each(['embedded', 'Cellar server', 'HBase protocol'])(
   'ifNotExists, Dates, throwOnError and toArray: %s',
   async (kind) => {
     await using store = await open();
-    const server = kind === 'embedded' ? null : await startServer({ connection: store });
-    const connection =
+    await using server = kind === 'embedded' ? null : await startServer({ connection: store });
+    await using connection =
       server === null
         ? store
         : await connect(`hbase+rpc://${server.addresses.rpc}`, {
             native: kind === 'HBase protocol',
           });
-    try {
-      const spec = { name: 't', families: ['f'] };
-      await connection.admin.createTable(spec, { ifNotExists: true });
-      await connection.admin.createTable(spec, { ifNotExists: true });
-      await expect(connection.admin.createTable(spec)).rejects.toMatchObject({
-        code: 'TableExistsException',
-      });
-      const table = connection.table('t');
-      const ts = new Date(1_700_000_000_000);
-      const puts = ['x:q', 'f:q'].map((column) => ({
-        put: 'r',
-        values: { [column]: 'v' },
-        options: { ts },
-      }));
-      await expect(table.batch(puts, { throwOnError: true })).rejects.toMatchObject({
-        code: 'NoSuchColumnFamilyException',
-      });
-      await table.put('s', { 'f:q': 'v' }, { ts });
-      const results = await table.scan({ ts }).toArray();
-      expect(results.map(({ cells }) => cells[0]!.ts)).toEqual([
-        1_700_000_000_000n,
-        1_700_000_000_000n,
-      ]);
-      await table.delete('r', { ts });
-      expect(await table.get('r')).toBeNull();
-      await expect(
-        store.table('t').put('r', { 'f:q': 'v' }, { ts: new Date(NaN) }),
-      ).rejects.toThrow(/invalid Date/);
-    } finally {
-      await connection.close();
-      await server?.close();
-    }
+    const spec = { name: 't', families: ['f'] };
+    await connection.admin.createTable(spec, { ifNotExists: true });
+    await connection.admin.createTable(spec, { ifNotExists: true });
+    await expect(connection.admin.createTable(spec)).rejects.toMatchObject({
+      code: 'TableExistsException',
+    });
+    const table = connection.table('t');
+    const ts = new Date(1_700_000_000_000);
+    const puts = ['x:q', 'f:q'].map((column) => ({
+      put: 'r',
+      values: { [column]: 'v' },
+      options: { ts },
+    }));
+    await expect(table.batch(puts, { throwOnError: true })).rejects.toMatchObject({
+      code: 'NoSuchColumnFamilyException',
+    });
+    await table.put('s', { 'f:q': 'v' }, { ts });
+    const results = await table.scan({ ts }).toArray();
+    expect(results.map(({ cells }) => cells[0]!.ts)).toEqual([
+      1_700_000_000_000n,
+      1_700_000_000_000n,
+    ]);
+    await table.delete('r', { ts });
+    expect(await table.get('r')).toBeNull();
+    await expect(store.table('t').put('r', { 'f:q': 'v' }, { ts: new Date(NaN) })).rejects.toThrow(
+      /invalid Date/,
+    );
   },
 );

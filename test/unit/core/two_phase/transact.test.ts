@@ -67,8 +67,7 @@ describe('transact over the whole store', () => {
       const onCall = async (options: WorkOptions): Promise<bigint[]> => {
         for (const row of ['alice', 'zoe']) await connection.table('t').put(row, { 'f:n': 1n });
         let arrived = 0;
-        let release: () => void = () => undefined;
-        const both = new Promise<void>((resolve) => (release = resolve));
+        const { promise: both, resolve: release } = Promise.withResolvers<void>();
         const leave = (own: string): Promise<unknown> =>
           connection.transact(async (tx) => {
             const rows = await tx.table('t').scan({ columns: ['f:n'] });

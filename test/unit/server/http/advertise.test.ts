@@ -50,18 +50,14 @@ test('where users are configured, administrators alone set it', async () => {
     { token: 'plain', name: 'ann' },
     { token: 'mighty', name: 'root', admin: true },
   ];
-  const guarded = await startServer({ port: 0, http: { api: { auth: { tokens } } } });
+  await using guarded = await startServer({ port: 0, http: { api: { auth: { tokens } } } });
   const set = (credentials: object): Promise<void> =>
     advertiseAt(clientOf(guarded, credentials), 'a:1');
-  try {
-    await expect(set({})).rejects.toMatchObject({ status: 401 });
-    await expect(set({ token: 'plain' })).rejects.toMatchObject({ status: 403 });
-    expect(await clientOf(guarded).get('/advertise')).toEqual({ address: null });
-    await set({ token: 'mighty' });
-    expect(await clientOf(guarded).get('/advertise')).toEqual({ address: 'a:1' });
-  } finally {
-    await guarded.close();
-  }
+  await expect(set({})).rejects.toMatchObject({ status: 401 });
+  await expect(set({ token: 'plain' })).rejects.toMatchObject({ status: 403 });
+  expect(await clientOf(guarded).get('/advertise')).toEqual({ address: null });
+  await set({ token: 'mighty' });
+  expect(await clientOf(guarded).get('/advertise')).toEqual({ address: 'a:1' });
 });
 
 test.each([

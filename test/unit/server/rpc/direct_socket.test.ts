@@ -12,8 +12,7 @@ class OtherSocket extends Socket {}
 describe.each([true, false])('with a known handle: %s', (isKnown) => {
   /** The accepted socket has read the client's first word, as on a shared port. */
   async function pair(): Promise<{ client: Socket; direct: DirectSocket; heard: Buffer[] }> {
-    let accept!: (socket: Socket) => void;
-    const coming = new Promise<Socket>((resolve) => (accept = resolve));
+    const { promise: coming, resolve: accept } = Promise.withResolvers<Socket>();
     const listener = await Listener.start({ host: '127.0.0.1', port: 0, accept });
     onTestFinished(() => listener.close());
     const client = connect(listener.port, listener.host);

@@ -1,6 +1,5 @@
 /** Folders written by Apache HBase 2.6.3. golden/hbase_folders/MakeFolders.java says what they hold. */
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { openSource, readCells } from '../../../../src/tools/export/formats/import_source.ts';
@@ -8,6 +7,7 @@ import { HFileWriter } from '../../../../src/storage/hfile/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { MessageWriter } from '../../../../src/protocol/hbase/index.ts';
 import { TRAILER_SIZE } from '../../../../src/storage/hfile/metadata.ts';
+import { scratchFolder } from '../../../support/processes.ts';
 
 const GOLDEN = `${import.meta.dirname}/../../../support/golden/hbase_folders`;
 const SPLIT = 'root/data/default/check_split';
@@ -24,8 +24,7 @@ async function store() {
 }
 
 function copyOf(folder: string) {
-  const dir = fs.mkdtempSync(`${tmpdir()}/cellar-hbase-`);
-  onTestFinished(() => fs.rmSync(dir, { recursive: true }));
+  const dir = scratchFolder();
   fs.cpSync(`${GOLDEN}/${folder}`, `${dir}/t`, { recursive: true });
   return `${dir}/t`;
 }

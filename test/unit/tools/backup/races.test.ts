@@ -20,8 +20,7 @@ import {
 } from '../../../support/races.ts';
 
 async function feedOf({ engine: server }: StoreConnection, from: bigint): Promise<Change[]> {
-  const changes: Change[] = [];
-  for await (const change of changesOf(server, { from })) changes.push(change);
+  const changes = await Array.fromAsync(changesOf(server, { from }));
   return changes.filter(({ kind }) => kind !== 'watermark');
 }
 

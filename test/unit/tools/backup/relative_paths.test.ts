@@ -1,14 +1,13 @@
 /** A relative path names another folder in each working directory. */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { openEmbedded } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
+import { scratchFolder } from '../../../support/processes.ts';
 
 test('a chain is recorded under its absolute path, by which it can be released', async () => {
-  const dir = mkdtempSync(path.join(tmpdir(), 'cellar-relative-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const dir = scratchFolder();
   const dest = path.join(dir, 'backups');
   mkdirSync(dest);
   await using db = await openEmbedded(path.join(dir, 'db'), { env: realEnv({ workersMax: 0 }) });

@@ -9,14 +9,7 @@ import { memoryEnv, simEnv } from '../../../../../src/io/index.ts';
 import type { Env, SimEnv } from '../../../../../src/io/index.ts';
 import { GOLDEN_FILES, goldenBytes, goldenCells, viewOf } from '../../../../support/hfile.ts';
 import type { PlainCell } from '../../../../support/hfile.ts';
-import {
-  cellsOf,
-  contentOf,
-  crashesOf,
-  filesOnDisk,
-  resultsOf,
-  start,
-} from '../../../../support/store.ts';
+import { cellsOf, contentOf, crashesOf, filesOnDisk, start } from '../../../../support/store.ts';
 
 const LATEST = 0x7fffffffffffffffn;
 const PUT = 4;
@@ -47,7 +40,7 @@ async function writeBytes(env: Env, path: string, bytes: Uint8Array): Promise<vo
 
 /** As a raw scan shows the cells, newest write first at equal keys. */
 async function rawOf(connection: EmbeddedConnection, table: string): Promise<string[]> {
-  const results = await resultsOf(connection.table(table).scan({ raw: true, versions: 100 }));
+  const results = await Array.fromAsync(connection.table(table).scan({ raw: true, versions: 100 }));
   return results.flatMap((result) =>
     result.cells.map((one) =>
       [
@@ -136,7 +129,7 @@ describe('files of our writer', () => {
     expect((await connection.table('t').get('row050'))?.text('f:a')).toBe('latest50');
     expect((await connection.table('t').get('row049'))?.text('f:a')).toBe('latest49');
     expect(await connection.table('t').get('row0495')).toBeNull();
-    const reversed = await resultsOf(connection.table('t').scan({ reversed: true }));
+    const reversed = await Array.fromAsync(connection.table('t').scan({ reversed: true }));
     expect(reversed.map(({ rowText }) => rowText)).toEqual(
       Array.from({ length: 200 }, (_, i) => `row${String(199 - i).padStart(3, '0')}`),
     );
@@ -386,7 +379,7 @@ test.each([
     const table = connection.table('t');
     await table.put('r', { 'f:q': 'old' }, { ts: 100 });
     await connection.admin.bulkLoad('t', 'in');
-    expect(await resultsOf(table.scan({ timeRange: { max: 200 } }))).toEqual([]);
+    expect(await Array.fromAsync(table.scan({ timeRange: { max: 200 } }))).toEqual([]);
     await connection.close();
   },
 );

@@ -8,12 +8,7 @@ import {
   DoNotRetryIOException,
   UnknownRegionException,
 } from '../../../../../src/base/model/index.ts';
-import type {
-  RegionDescription,
-  Result,
-  Scanner,
-  TableSpec,
-} from '../../../../../src/base/model/index.ts';
+import type { RegionDescription, Result, TableSpec } from '../../../../../src/base/model/index.ts';
 
 const TABLE: TableSpec = { name: 't', families: [{ name: 'f', VERSIONS: 2 }, 'g'] };
 
@@ -34,14 +29,8 @@ async function everything(
   connection: EmbeddedConnection,
   options: { asOf?: bigint; reversed?: boolean } = {},
 ): Promise<string[]> {
-  const results = await all(connection.table('t').scan({ versions: 10, ...options }));
+  const results = await Array.fromAsync(connection.table('t').scan({ versions: 10, ...options }));
   return cellsOf(options.reversed === true ? results.toReversed() : results);
-}
-
-async function all(scanner: Scanner): Promise<Result[]> {
-  const results: Result[] = [];
-  for await (const result of scanner) results.push(result);
-  return results;
 }
 
 async function bordersOf(connection: EmbeddedConnection): Promise<string[]> {

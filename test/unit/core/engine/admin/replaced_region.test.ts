@@ -11,8 +11,7 @@ import { onStore } from '../../../../support/transactions.ts';
 /** The next store file that is opened waits until the answer is called. */
 function holdNextOpen({ fs }: SimEnv): () => void {
   const open = fs.open.bind(fs);
-  let release = (): void => undefined;
-  const held = new Promise<void>((resolve) => (release = resolve));
+  const { promise: held, resolve: release } = Promise.withResolvers<void>();
   fs.open = async (path, ...rest) => {
     if (!path.includes('/default/u/')) return open(path, ...rest);
     fs.open = open;

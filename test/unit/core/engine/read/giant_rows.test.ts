@@ -3,7 +3,6 @@ import { describe, expect, test, vi } from 'vitest';
 import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../../src/embedded/index.ts';
 import { CellBatch } from '../../../../../src/storage/region/index.ts';
-import { resultsOf } from '../../../../support/store.ts';
 
 const GIB = 1024 * 1024 * 1024;
 
@@ -66,7 +65,7 @@ describe('hbase.table.max.rowsize', () => {
         (await store.transact((tx) => tx.table('t').scan({ prefix: row }))).value[0],
       async (row: string) => table.getSync(row),
       async (row: string) => table.getSync(row, { filter }),
-      async (row: string) => (await resultsOf(table.scan({ prefix: row })))[0],
+      async (row: string) => (await Array.fromAsync(table.scan({ prefix: row })))[0],
     ];
     for (const read of reads) {
       await expect(read('s')).rejects.toMatchObject(TOO_BIG);
@@ -78,7 +77,7 @@ describe('hbase.table.max.rowsize', () => {
   test('leaves the row to be read in parts, and follows the descriptor', async () => {
     await using store = await limited('CONFIGURATION');
     const table = store.table('t');
-    expect(await resultsOf(table.scan({ prefix: 's', batch: 1 }))).toHaveLength(2);
+    expect(await Array.fromAsync(table.scan({ prefix: 's', batch: 1 }))).toHaveLength(2);
     expect((await table.get('s', { columns: ['f:b'] }))?.size).toBe(1);
     await expect(table.get('s')).rejects.toMatchObject(TOO_BIG);
     await store.admin.alterTable({ name: 't', CONFIGURATION: { [KEY]: null } });

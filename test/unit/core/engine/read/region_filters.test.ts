@@ -4,7 +4,7 @@ import { openEngine } from '../../../../../src/core/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../../src/core/engine/index.ts';
 import { memoryEnv } from '../../../../../src/io/index.ts';
 import type { FamilySpec, FilterSpec, ScanOptions } from '../../../../../src/base/model/index.ts';
-import { cellsOf, resultsOf } from '../../../../support/store.ts';
+import { cellsOf } from '../../../../support/store.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 
@@ -71,7 +71,7 @@ describe('a filter that counts columns leaves each behind its newest version', (
       }
       const filter: FilterSpec = { type: 'ColumnPaginationFilter', limit: 2, offset: 0 };
       const answer = async (options: ScanOptions): Promise<string[]> =>
-        cellsOf(await resultsOf(table.scan({ ...options, versions: 3, filter })));
+        cellsOf(await Array.fromAsync(table.scan({ ...options, versions: 3, filter })));
       const check = async (): Promise<void> => {
         const columns = ['f:a', 'f:b', 'f:c'];
         expect(await answer({})).toEqual(['r f:a@2=a2', 'r f:b@2=b2']);
