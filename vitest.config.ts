@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { defineConfig } from 'vitest/config';
 import { bindImports } from './test/support/bind_imports.ts';
 
@@ -11,12 +12,20 @@ const V8_FLAGS = ['--max-inlined-bytecode-size-cumulative=100'];
 const IS_AS_IN_PRODUCTION = process.env['CELLAR_TEST_CHECKS'] === 'off';
 const WITHOUT_MARK = [{ find: /\/testing\/index\.ts$/, replacement: '/testing/exports.ts' }];
 
+/** `CELLAR_LONG=off` leaves these files out, and `only` runs no others. */
+export const LONG = readFileSync(`${import.meta.dirname}/test/long.txt`, 'utf8')
+  .matchAll(/^(\w.*): (.*)/gm)
+  .flatMap(([, folder, names]) => names!.split(' ').map((name) => `${folder}/${name}.test.ts`))
+  .map((file) => `${import.meta.dirname}/test/${file}`)
+  .toArray();
+
 export default defineConfig({
   plugins: [bindImports()],
   resolve: { alias: IS_AS_IN_PRODUCTION ? WITHOUT_MARK : [] },
   test: {
     // The folders in test/ are the tiers of docs/contributing.md; `--dir` selects one.
-    include: ['**/*.test.ts'],
+    include: process.env['CELLAR_LONG'] === 'only' ? LONG : ['**/*.test.ts'],
+    ...(process.env['CELLAR_LONG'] === 'off' && { exclude: LONG }),
     dir: 'test',
     // Threads take no V8 flags, and a thread that starts a process copies the page tables of all.
     pool: 'forks',

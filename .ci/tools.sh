@@ -28,7 +28,7 @@ has_java() {
 has_tools() {
   case $1 in
     # As root, these tests also run on images of exFAT, XFS and btrfs.
-    process)
+    process | long)
       debian_packages exfat-fuse exfatprogs xfsprogs btrfs-progs
       ! can_install_packages || has mkfs.exfat mount.exfat-fuse mkfs.xfs mkfs.btrfs
       ;;

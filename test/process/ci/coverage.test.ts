@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { globSync, readFileSync, readdirSync } from 'node:fs';
 import { posix as path } from 'node:path';
 import { expect, test } from 'vitest';
+import { LONG as LONG_FILES } from '../../../vitest.config.ts';
 
 /** These scripts record fixtures. They are run by hand and check nothing. */
 const RECORDERS = [
@@ -71,7 +72,13 @@ const SUITES = new Map(
     code.replaceAll(/\s*\\\n\s*/g, ' '),
   ]),
 );
+const LONG = LONG_FILES.map((file) => path.relative('.', file));
 const STEPS = [...new Set(captures(read('.ci/commands.txt'), /^([a-z-]+):/gm))];
+
+const listIn = (name) =>
+  captures(read('.ci/full'), new RegExp(`^${name}=\\(([^)]*)\\)`, 'gm')).flatMap((list) =>
+    list.trim().split(/\s+/),
+  );
 
 /** Returns a step's commands, with each call of a suite replaced by that suite's code. */
 const commandsOf = (step) =>
@@ -111,8 +118,7 @@ async function findSelections(code) {
 
 test('every step is in the gate or the release check, every suite in a step, and all documented', () => {
   const gate = captures(codeOf('.ci/run'), /^(?:try_step|run_steps|beside) ([a-z -]+)/gm);
-  const full = captures(read('.ci/full'), /^\w+_STEPS=\(([^)]*)\)/gm);
-  const placed = [...gate, ...full].flatMap((list) => list.trim().split(/\s+/));
+  const placed = [...gate.flatMap((list) => list.trim().split(' ')), ...listIn('\\w+_STEPS')];
   expect(placed.toSorted()).toEqual(STEPS.toSorted());
   const callers = codeOf('.ci/commands.txt') + codeOf('.ci/search');
   expect(new Set(captures(callers, /sh test\/suite ([a-z-]+)/g))).toEqual(new Set(SUITES.keys()));
@@ -125,6 +131,7 @@ test('every filter selects a test file, because Vitest ignores one that does not
   const selections = await findSelections(callers.join('\n'));
   expect(selections.map(({ filter }) => filter)).toContain('/two_phase/');
   expect(selections.filter(({ files }) => files.length === 0)).toEqual([]);
+  expect(LONG.filter((file) => !FILES.includes(file))).toEqual([]);
 });
 
 test('the steps run every file of the long suites', async () => {
@@ -177,11 +184,15 @@ test('the inputs of a step exist, and hold every script that its suite reaches',
   const missed = [];
   for (const [i, step] of STEPS.entries()) {
     const inputs = listed.split('\n')[i].split(' ');
+    const isRare = listIn('RARE_STEPS').includes(step);
+    if (isRare) expect(['.', 'src/core'].filter((one) => inputs.includes(one))).toEqual([]);
     if (inputs.includes('.')) continue;
     const code = commandsOf(step);
     const reached = new Set([
       ...code.split(/\s/).filter((word) => SCRIPTS.includes(word)),
-      ...(await findSelections(code)).flatMap(({ files }) => files),
+      ...(await findSelections(code))
+        .flatMap(({ files }) => files)
+        .filter((file) => !code.includes('CELLAR_LONG=only') || LONG.includes(file)),
     ]);
     for (const file of reached) {
       for (const next of found.getOrInsertComputed(file, findNamed)) reached.add(next);

@@ -28,7 +28,7 @@ function repository() {
   };
   for (const [file, text] of Object.entries(files))
     fs.outputFileSync(`${cwd}/${file}`, text, { mode: 0o755 });
-  const folders = 'src/core src/server src/cli/load examples docs kits/python node_modules';
+  const folders = 'src/core src/cli/load examples docs kits/python node_modules';
   for (const folder of folders.split(' ')) fs.outputFileSync(`${cwd}/${folder}/a`, '');
   expect(sh(`git init -q && ${COMMIT}`).status).toBe(0);
   /** Returns the steps that ran. `programs` reads examples, and `txn` does not. */
@@ -110,20 +110,6 @@ describe('the release check', () => {
     sh('rm build');
     expect(full()).toEqual(['txn']);
   });
-
-  test('runs no foreign suite after a change of the engine, and reports a failure at its side', () => {
-    const { sh, recorded } = repository();
-    const first = sh('bash .ci/full', { DURING: '[ $1 != operator ]' });
-    expect(first.stdout).toMatch(
-      /^failed: operator\n(failed: operator\n)*\d+ passed, \d failed\n$/m,
-    );
-    expect(new Set([...recorded(), 'operator'])).toEqual(new Set(ranIn(first)));
-    const second = sh(`echo >>src/core/a; ${COMMIT}; bash .ci/full`);
-    expect(second.status).toBe(0);
-    expect(ranIn(second)).toEqual(expect.arrayContaining(['model', 'hbase', 'kits', 'buckets']));
-    for (const step of ['cluster', 'clients', 'windows', 'deploys'])
-      expect([ranIn(first).includes(step), ranIn(second).includes(step)]).toEqual([true, false]);
-  });
 });
 
 describe('the gate', () => {
@@ -133,13 +119,13 @@ describe('the gate', () => {
     const { sh } = repository();
     const gate = (more = {}) => ranIn(sh('bash .ci/run', more));
     const rare = (ran) => ran.filter((step) => /^(lint|hbase)-/.test(step));
-    expect(rare(gate({ DURING: '[ $1 != lint-python ]' }))).toHaveLength(4);
+    const first = sh('bash .ci/run', { DURING: '[ $1 != lint-python ]' });
+    expect([first.status, rare(ranIn(first)).length]).toEqual([1, 4]);
+    expect(first.stdout).toMatch(/^failed: lint-python\n\d+ passed, 1 failed\n$/m);
     expect([gate(), gate()]).toEqual([[...ALWAYS, 'lint-python'], ALWAYS]);
-    sh(`echo >>src/core/a; ${COMMIT}`);
+    sh(`echo >>src/core/a; echo >>kits/python/a; ${COMMIT}`);
     const ran = gate();
-    expect([ran.includes('process'), rare(ran)]).toEqual([true, []]);
-    sh(`echo >>kits/python/a; echo >>src/server/a; ${COMMIT}`);
-    expect(rare(gate()).toSorted()).toEqual(['hbase-shards', 'lint-python']);
+    expect([ran.includes('process'), rare(ran)]).toEqual([true, ['lint-python']]);
   });
 
   test('stops at a failure of the check', () => {
