@@ -96,7 +96,7 @@ describe('the release check', () => {
     expect(failed.stdout).toMatch(/^programs +not passed/m);
     expect(failed.stdout).toContain('txn: not run, because it needs tool\n0 passed, 2 failed');
     expect(full({ DURING: `echo >>src/core/a; ${COMMIT}` })).toEqual(BOTH);
-    expect(recorded()).toEqual([]);
+    expect([sh('bash .ci/full t.n').status, recorded()]).toEqual([2, []]);
   });
 
   test.each(['SIGTERM', 'SIGKILL'])('loses only the step that a %s cuts off', async (signal) => {
