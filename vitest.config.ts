@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs';
 import { defineConfig } from 'vitest/config';
+import { LONG } from './test/long.ts';
 import { bindImports } from './test/support/bind_imports.ts';
 
 /**
@@ -11,13 +11,6 @@ const V8_FLAGS = ['--max-inlined-bytecode-size-cumulative=100'];
 /** Hides the test runner and `cellardb/testing` from the library, which then loads as in production. */
 const IS_AS_IN_PRODUCTION = process.env['CELLAR_TEST_CHECKS'] === 'off';
 const WITHOUT_MARK = [{ find: /\/testing\/index\.ts$/, replacement: '/testing/exports.ts' }];
-
-/** `CELLAR_LONG=off` leaves these files out, and `only` runs no others. */
-export const LONG = readFileSync(`${import.meta.dirname}/test/long.txt`, 'utf8')
-  .matchAll(/^(\w.*): (.*)/gm)
-  .flatMap(([, folder, names]) => names!.split(' ').map((name) => `${folder}/${name}.test.ts`))
-  .map((file) => `${import.meta.dirname}/test/${file}`)
-  .toArray();
 
 export default defineConfig({
   plugins: [bindImports()],

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { globSync, readFileSync, readdirSync } from 'node:fs';
 import { posix as path } from 'node:path';
 import { expect, test } from 'vitest';
-import { LONG as LONG_FILES } from '../../../vitest.config.ts';
+import { LONG as LONG_FILES } from '../../long.ts';
 
 /** These scripts record fixtures. They are run by hand and check nothing. */
 const RECORDERS = [
