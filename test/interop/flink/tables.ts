@@ -29,9 +29,7 @@ export async function serveFolder(data: string, ...flags: string[]) {
     restart: server.restart,
     connected,
     rows: (table: string) =>
-      connected(async (connection) => {
-        return Array.fromAsync(connection.table(table).scan());
-      }),
+      connected((connection) => Array.fromAsync(connection.table(table).scan())),
     /** Returns the CREATE TABLE of the table with this name, unless `table-name` gives another. */
     declare(name: string, columns: string, options: Record<string, string> = {}): string {
       const all = { connector: 'cellar', url, 'table-name': name, ...options };

@@ -105,7 +105,7 @@ test.each([
       const env = (await import('${LIBRARY}')).realEnv();
       // A check is due a day later, and its rate limit never ends on a clock that stands still.
       const clock = { nowMs: () => Date.now() + 86_400_000, monotonicMs: () => 0 };
-      const { promise: asleep, resolve: onSleep } = Promise.withResolvers<void>();
+      const { promise: asleep, resolve: onSleep } = Promise.withResolvers();
       const timers = Object.create(env.timers);
       let sleeps = 0;
       timers.after = (ms, ...rest) => {
