@@ -3,7 +3,7 @@
  * ordinary change can break: kills, large volumes, real waits and old releases.
  */
 const NAMES = {
-  model: 'load/disks sim/seeds year/year backup/schedule/housekeeping',
+  model: 'load/disks sim/seeds year/year totals/totals backup/schedule/housekeeping',
   'model/engine': 'takeover load/crashes',
   slow: 'tools/tasks/command_task cli/load/round_trip cli/load/kept_rows',
   process: `stored_data exactly_once modes interrupt switched_link backup_tools_kill io/lock

@@ -139,7 +139,7 @@ async function endlessScans(rest: Rest, failAt = Infinity) {
   const scanner = {
     nextBatch: () =>
       ++seen.batches > failAt ? Promise.reject(new Error('no disk')) : Promise.resolve([result]),
-    close: () => Promise.resolve(void seen.closes++),
+    [Symbol.asyncDispose]: () => Promise.resolve(void seen.closes++),
   } as Scanner;
   const table = Object.assign(Object.create(rest.table) as typeof rest.table, {
     scan: () => scanner,
