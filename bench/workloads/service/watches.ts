@@ -23,20 +23,16 @@ type Measure = () => Promise<number>;
 export async function measureWatches(folder: string, rounds: number, part?: string): Promise<void> {
   const { open, openShared, startServer, connect } = await product();
   // Without syncs, the disk does not hide the cost of a commit.
-  const store = await open(folder, { durability: 'SYNC_WAL' });
-  const server = await startServer({ connection: store, port: 0 });
-  const client = await connect(`hbase+rpc://${server.addresses.rpc}`);
-  const holder = await openShared(`${folder}-shared`, { durability: 'SYNC_WAL' });
-  const guest = await openShared(`${folder}-shared`, { durability: 'SYNC_WAL' });
+  await using store = await open(folder, { durability: 'SYNC_WAL' });
+  await using server = await startServer({ connection: store, port: 0 });
+  await using client = await connect(`hbase+rpc://${server.addresses.rpc}`);
+  await using holder = await openShared(`${folder}-shared`, { durability: 'SYNC_WAL' });
+  await using guest = await openShared(`${folder}-shared`, { durability: 'SYNC_WAL' });
   console.log('| measure | with watches | reference | ratio |\n|---|---|---|---|');
-  try {
-    if (part !== 'changing') await measure(store, 'embedded', rounds);
-    if (part !== 'changing') await measure(client, 'connect', rounds);
-    for (const [name, db] of Object.entries({ embedded: store, connect: client, shared: guest }))
-      await measureChanging(db, name, rounds);
-  } finally {
-    for (const resource of [guest, holder, client, server, store]) await resource.close();
-  }
+  if (part !== 'changing') await measure(store, 'embedded', rounds);
+  if (part !== 'changing') await measure(client, 'connect', rounds);
+  for (const [name, db] of Object.entries({ embedded: store, connect: client, shared: guest }))
+    await measureChanging(db, name, rounds);
 }
 
 async function measure(db: PortableConnection, name: string, rounds: number): Promise<void> {

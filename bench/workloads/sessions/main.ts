@@ -5,7 +5,7 @@
  *     npm run bench -- sessions [--renewals 100000] [--sessions 1] [--way open|connect] [--durability WORD] [--dir FOLDER]
  */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { Durability, PortableConnection } from '../../../src/index.ts';
@@ -110,17 +110,13 @@ async function contend(db: PortableConnection, url: string): Promise<void> {
   console.log(`\n${WRITERS} writers of one record all succeeded, with ${rate.toFixed(0)} writes/s`);
 }
 
-const folder = mkdtempSync(`${flags.dir}/cellar-bench-sessions-`);
-const store = await open(`${folder}/cellar`, {
+using scratch = mkdtempDisposableSync(`${flags.dir}/cellar-bench-sessions-`);
+const folder = scratch.path;
+await using store = await open(`${folder}/cellar`, {
   durability: flags.durability as Exclude<Durability, 'USE_DEFAULT'>,
 });
-const server = await startServer({ connection: store });
+await using server = await startServer({ connection: store });
 const url = `hbase+rpc://${server.addresses.rpc}`;
-const client = await connect(url);
-try {
-  await compareRenewals(flags.way === 'connect' ? client : store);
-  await contend(store, url);
-} finally {
-  for (const resource of [client, server, store]) await resource.close();
-  rmSync(folder, { recursive: true });
-}
+await using client = await connect(url);
+await compareRenewals(flags.way === 'connect' ? client : store);
+await contend(store, url);
