@@ -26,7 +26,7 @@ export async function measureWatches(folder: string, rounds: number, part?: stri
   await using store = await open(folder, { durability: 'SYNC_WAL' });
   await using server = await startServer({ connection: store, port: 0 });
   await using client = await connect(`hbase+rpc://${server.addresses.rpc}`);
-  await using holder = await openShared(`${folder}-shared`, { durability: 'SYNC_WAL' });
+  await using _holder = await openShared(`${folder}-shared`, { durability: 'SYNC_WAL' });
   await using guest = await openShared(`${folder}-shared`, { durability: 'SYNC_WAL' });
   console.log('| measure | with watches | reference | ratio |\n|---|---|---|---|');
   if (part !== 'changing') await measure(store, 'embedded', rounds);
