@@ -8,13 +8,8 @@ import { bindImports } from './test/support/bind_imports.ts';
  */
 const V8_FLAGS = ['--max-inlined-bytecode-size-cumulative=100'];
 
-/** Hides the test runner and `cellardb/testing` from the library, which then loads as in production. */
-const IS_AS_IN_PRODUCTION = process.env['CELLAR_TEST_CHECKS'] === 'off';
-const WITHOUT_MARK = [{ find: /\/testing\/index\.ts$/, replacement: '/testing/exports.ts' }];
-
 export default defineConfig({
   plugins: [bindImports()],
-  resolve: { alias: IS_AS_IN_PRODUCTION ? WITHOUT_MARK : [] },
   test: {
     // The folders in test/ are the tiers of docs/contributing.md; `--dir` selects one.
     include: process.env['CELLAR_LONG'] === 'only' ? LONG : ['**/*.test.ts'],
@@ -27,15 +22,14 @@ export default defineConfig({
     env: {
       NODE_EXTRA_CA_CERTS: '',
       CELLAR_NPM_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '',
-      ...(IS_AS_IN_PRODUCTION && { VITEST: '', NODE_ENV: 'production' }),
     },
     setupFiles: ['test/support/setup.ts'],
     // The test files of a worker share their modules and compiled code, so `vi.mock` is unreliable.
     isolate: false,
     // By default one core is left for the watcher, which is half of a small machine.
     maxWorkers: '100%',
-    // Each run would otherwise transform all of src again. The cache holds resolved imports.
-    fsModuleCache: !IS_AS_IN_PRODUCTION,
+    // Each run would otherwise transform all of src again.
+    fsModuleCache: true,
     // Some tests assert on the calls that a hook has made, or has not.
     clearMocks: false,
     testTimeout: 60_000,

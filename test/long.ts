@@ -7,7 +7,7 @@ const NAMES = {
   'model/engine': 'takeover load/crashes',
   slow: 'tools/tasks/command_task cli/load/round_trip cli/load/kept_rows',
   process: `stored_data exactly_once modes interrupt switched_link backup_tools_kill io/lock
-    backup/s3_bucket calls/test_checks client/record_expiry faults/real_disks tso/failover
+    backup/s3_bucket calls/beside_tx_model client/record_expiry faults/real_disks tso/failover
     check/sweep check/interrupted level/large level/abstract_suite package/installed`,
   'process/cli': 'load_memory dump_memory bench targets',
   'process/migration': 'released_states indexes kills',

@@ -76,7 +76,7 @@ export interface ConnectOptions {
    * no such default, so `connect` refuses the option there.
    */
   readonly durability?: Durability;
-  /** Throws, instead of warning, for code that may fail after a split or beside another caller. Default false. */
+  /** Throws, instead of warning, for code that may fail after a split. Default false. */
   readonly strict?: boolean;
   /** The clock, randomness and timers. Default: the real ones. */
   readonly env?: ClientEnv;

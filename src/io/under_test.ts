@@ -1,13 +1,4 @@
-/** Whether the process runs tests, which turns on the checks that production must not pay for. */
-
-let isMarked =
+/** True by convention, and under Vitest, Jest or `node --test`. A test may fake the clock at any moment. */
+export const IS_UNDER_TEST: boolean =
   process.env['NODE_ENV'] === 'test' ||
   ['VITEST', 'JEST_WORKER_ID', 'NODE_TEST_CONTEXT'].some((name) => Boolean(process.env[name]));
-
-/** Returns true by convention, under Vitest, Jest or `node --test`, and after `markUnderTest`. */
-export const isUnderTest = (): boolean => isMarked;
-
-/** `cellardb/testing` calls this when it is loaded, since some runners set no variable. */
-export function markUnderTest(): void {
-  isMarked = true;
-}

@@ -128,7 +128,7 @@ export async function mutateRecords(
   if (indexes?.maintained.length) throw needsTransact(call, 'maintain indexes on Apache HBase');
   const tested = parseConditions(call, schema, options);
   const { mutations, rows, changed } = toRowsWrite(call, table, records, operations);
-  besideOf(table)?.write('mutateRows', rows);
+  for (const row of rows) besideOf(table)?.write('mutateRows', row);
   const checking = checkOneGroup(table, records, [...rows, ...tested.map(({ row }) => row)]);
   // A later write would overtake a call that waits here. Only HBase's client promises no order.
   const held = checking && table.backend.sendingAfter?.(checking);

@@ -1,5 +1,5 @@
 /** Tables whose rows are objects: each property has a column and a codec, and its type is inferred. */
-import { ifValid, shortLived } from '../io/index.ts';
+import { shortLived } from '../io/index.ts';
 import type {
   CheckAndMutateResult,
   GroupTransaction,
@@ -42,7 +42,7 @@ import { checkTypedTs, type KnowingTime } from './typed_times.ts';
 import { exactly } from '../base/mutation/index.ts';
 import { naming, namingAsync, namingTable } from '../base/model/table_errors.ts';
 import { BackendTable, checkDelete, checkSelectorsIn, isBareTarget } from '../base/calls/index.ts';
-import { operationsOf, requireOperations, toRequest, withSummary } from '../base/calls/index.ts';
+import { operationsOf, requireOperations, withSummary } from '../base/calls/index.ts';
 import { writeQueueOf } from '../base/calls/index.ts';
 import type { GuardedWrite, OwnTable } from '../base/calls/index.ts';
 import { namingOperation } from '../base/calls/watched_promise.ts';
@@ -202,7 +202,7 @@ function rowWriter(table: OwnTable, records: Records): Pick<TableMethods, WriteN
 /** Returns the row of a key, and notes its write. */
 function rowToWrite(table: OwnTable, schema: RecordSchema, method: WriteName, key: unknown): Bytes {
   const row = schema.row(key);
-  besideOf(table)?.write(method, [row]);
+  besideOf(table)?.write(method, row);
   return row;
 }
 
@@ -250,10 +250,7 @@ function sendBatch(
   records: Records,
   operations: readonly Operation[],
 ): Promise<OperationOutcome[]> {
-  besideOf(table)?.requests(
-    'batch',
-    operations.flatMap((one) => ifValid(() => [toRequest(one)]) ?? []),
-  );
+  besideOf(table)?.operations('batch', operations);
   // The views for indexes and deadlines would report each operation only when it runs.
   checkSelectorsIn({ mistakes: table.mistakes, operation: 'batch', table: table.name }, operations);
   const hasTtl = records.isOnHBase && operations.some(givesTtl);
@@ -344,7 +341,7 @@ function transactionView(raw: GroupTransaction, records: Records): Methods<Trans
   const fast = tx === own ? operations : null;
   const rowOf = (key: unknown): Bytes => {
     const row = schema.row(key);
-    operations?.uses?.write('transact', [row], table.keyParts);
+    operations?.uses?.write('transact', row);
     return row;
   };
   // V8 adds properties one by one several times as fast as it copies them.

@@ -27,23 +27,3 @@ test("a write in a test's t.after belongs to that test", async () => {
     ['rows: 0', 'warned: CELLAR_DROPPED_SEED'],
   ]);
 });
-
-test.each([
-  ['', 'done'],
-  ["await import('cellardb/testing');", 'CELLAR_WRITE_BESIDE_TX'],
-])('without a runner, the check beside tx needs cellardb/testing: %s', async (load, outcome) => {
-  const program = `
-    import { open } from 'cellardb';
-    const db = await open(undefined, { inMemory: true, strict: true });
-    ${load}
-    await db.admin.createTable({ name: 't', families: ['d'] });
-    const work = async (tx) => {
-      await tx.table('t').get('a');
-      await db.table('t').put('b', { 'd:n': 'x' });
-    };
-    console.log(await db.transact(work).then(() => 'done', (error) => error.mistake));
-    await db.close();`;
-  const options = { cwd: ROOT, env: { ...process.env, VITEST: '', NODE_ENV: '' } };
-  const args = ['--input-type=module', '-e', program];
-  expect((await promisify(execFile)(process.execPath, args, options)).stdout.trim()).toBe(outcome);
-});

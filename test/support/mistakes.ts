@@ -1,6 +1,5 @@
 /** Collects the warnings of probable mistakes that a quick test emits, in place of printing them. */
 import { expect } from 'vitest';
-import { isUnderTest } from '../../src/io/index.ts';
 import type { MistakeCode } from '../../src/base/model/index.ts';
 
 const QUICK_TEST = /[\\/]test[\\/](unit|release)[\\/]/;
@@ -17,8 +16,7 @@ process.emitWarning = (warning: string | Error, ...rest: unknown[]): void => {
 
 /** Makes the running test fail unless it warns of each of these mistakes. */
 export function expectMistakes(...codes: MistakeCode[]): void {
-  // The release check also runs these tests as production loads the library, without that check.
-  for (const code of codes) if (isUnderTest() || !code.endsWith('_BESIDE_TX')) expected.add(code);
+  for (const code of codes) expected.add(code);
 }
 
 /** Throws unless exactly the expected mistakes were emitted since the last call. */

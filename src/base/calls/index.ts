@@ -28,7 +28,7 @@ export * from './task_options.ts';
 export * from './transact_options.ts';
 export * from './transaction_backend.ts';
 export * from './transaction_table.ts';
-export type { RowListener, RowUses } from './work_uses.ts';
+export type { RowUses } from './work_uses.ts';
 export * from './write_queue.ts';
 export * from './writes.ts';
 export { failed, sendBatch } from '../model/conveniences.ts';

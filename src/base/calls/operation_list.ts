@@ -37,6 +37,8 @@ export class OperationList {
    * one's commit, and lets both share a sync.
    */
   onApplied: (() => void) | null = null;
+  /** The error of `refuse`. */
+  refusal: Error | null = null;
   /** The number of operations whose promises have not settled. */
   #pending = 0;
   /** The number of operations that have started and not ended. A write runs alone. */
@@ -71,6 +73,7 @@ export class OperationList {
       await afterMicrotasks();
     } while (this.#pending > 0);
     this.#isOver = true;
+    if (this.refusal !== null) return { error: this.refusal };
     if ('error' in outcome) return outcome;
     if (this.#lastSteps !== null) {
       for (const step of this.#lastSteps.values()) this.require(step());
@@ -164,6 +167,11 @@ export class OperationList {
         this.#settled();
       },
     );
+  }
+
+  /** Fails the attempt, whatever `work` handles or throws. Returns the first such error. */
+  refuse(error: Error): Error {
+    return (this.refusal ??= error);
   }
 
   /** Runs `step` after all operations, in place of an earlier step of this name. It may fail the attempt. */

@@ -38,7 +38,7 @@ export class TableOperations {
   readonly list: OperationList;
   readonly backend: TransactionBackend;
   readonly mistakes: Mistakes;
-  /** Set in a test, for the tables above to note the program's calls. */
+  /** For the tables above to note the program's calls. Null in Cellar's own transactions. */
   uses: RowUses | null = null;
   readonly #prefix: PrefixScope | null;
   readonly #guard: PrefixGuard | null;

@@ -62,12 +62,12 @@ export class TransactionTable implements TransactTable {
     this.#writing(row).append(row, values, options);
 
   #reading(row: Bytes): RecordOperations {
-    this.#own.uses?.read([row]);
+    this.#own.uses?.read(row);
     return this.#own;
   }
 
   #writing(row: Bytes): RecordOperations {
-    this.#own.uses?.write('transact', [row]);
+    this.#own.uses?.write('transact', row);
     return this.#own;
   }
 }

@@ -6,7 +6,6 @@ import { isStaleLocation } from '../rpc/session.ts';
 import type { Operation, Repeatable, Session } from '../rpc/session.ts';
 import { CLIENT_SERVICE, Locator } from './locator.ts';
 import type { Location } from './locator.ts';
-import { RunningWork } from './own_writes.ts';
 import type { Registry } from './registry.ts';
 
 export interface RegionCall<T> {
@@ -23,7 +22,6 @@ export interface RegionCall<T> {
 export class Cluster {
   readonly session: Session;
   readonly locator: Locator;
-  readonly work: RunningWork;
   /** Whether the server is Cellar. */
   isCellar: boolean = false;
   /** The addresses of the servers whose MultiRowMutationEndpoint is known to check conditions. */
@@ -33,7 +31,6 @@ export class Cluster {
 
   constructor(session: Session, registry: Registry, meta: Address) {
     this.session = session;
-    this.work = new RunningWork(session.env);
     this.#registry = registry;
     this.locator = new Locator(session, registry, meta);
   }

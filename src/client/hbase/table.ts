@@ -113,15 +113,9 @@ export class HBaseTable implements TableBackend {
     return (await this.#multi('getMany', gets)).map((outcome) => unwrap(outcome).result);
   }
 
-  #toAction(request: BatchRequest): Action {
-    const action = toAction(request);
-    this.#cluster.work.check(this.#table(), action.mutations);
-    return action;
-  }
-
   async write<T>(request: WriteRequest, pick: (outcome: CheckAndMutateResult) => T): Promise<T> {
     const { kind, method, mutations, conditions } = request;
-    const action = this.#toAction(request);
+    const action = toAction(request);
     if (kind === 'mutateRows' && conditions.length > 0)
       return pick({
         processed: await this.#mutateRowsIf(request, action),
@@ -197,8 +191,7 @@ export class HBaseTable implements TableBackend {
   }
 
   batch(requests: BatchRequest[], isOwnCall: boolean): Promise<OperationOutcome[]> {
-    const accept = (request: BatchRequest): Action => this.#toAction(request);
-    return sendBatch(requests, accept, (actions) => {
+    return sendBatch(requests, toAction, (actions) => {
       const rounds = isOwnCall ? toRounds(actions) : [];
       if (rounds.length < 2) return this.#run('batch', actions);
       return this.#cluster.session.run('batch', this.#limits, (op) =>

@@ -20,7 +20,6 @@ import type { Operation } from '../rpc/session.ts';
 import { AdminCalls } from './admin_calls.ts';
 import type { Cluster } from './cluster.ts';
 import { callMultiRow } from './multi_row.ts';
-import { OutsideWrites } from './own_writes.ts';
 import { TransactAttempt } from './transact_attempt.ts';
 import type { RowAccess } from './replace.ts';
 
@@ -50,7 +49,6 @@ export async function transact<T>(
   };
   const testPolicy: PrefixScope['testPolicy'] = (test) =>
     session.policies.test(table, test, describe);
-  const outside = new OutsideWrites(access.table);
   for (let attempts = 1; attempts <= attemptsMax; attempts++) {
     const region = await run((op) => findRegion(op, cluster, request.region));
     const tx = new TransactAttempt(access, region);
@@ -69,18 +67,16 @@ export async function transact<T>(
         session.policies.tenantLength(table, request.region.target as Uint8Array, enough, describe),
     };
     const list = new OperationList();
-    const outcome = await cluster.work.run(outside, () =>
-      list.runWork(() => work(new TransactionTable(list, tx, prefix, request.mistakes))),
+    const outcome = await list.runWork(() =>
+      work(new TransactionTable(list, tx, prefix, request.mistakes)),
     );
     // An error that the work derived from inconsistent reads is not the caller's to see.
     const writes = 'error' in outcome ? [] : await tx.writes(durability);
-    cluster.work.check(table, writes);
     if ((writes.length === 0 && tx.readCount <= 1) || (await commit(writes))) {
       if ('error' in outcome) throw outcome.error;
       await tx.checkReplaces();
       return { tso: null, value: outcome.value, attempts };
     }
-    outside.lose(tx.rowsRead);
     const waitMs = session.env.random.int(Math.min(2 ** attempts, BACKOFF_MS_MAX));
     await run((op) => op.sleep(waitMs));
   }

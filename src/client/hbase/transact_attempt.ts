@@ -88,10 +88,6 @@ export class TransactAttempt implements TransactionBackend {
     return [...this.#rows.values()].map(({ row }) => row);
   }
 
-  get rowsRead(): Uint8Array[] {
-    return [...this.#rows.values()].filter(({ reads }) => reads.length > 0).map(({ row }) => row);
-  }
-
   #state(row: Uint8Array): RowState {
     checkRow(row, this.#access.table, this.#region, 'transact');
     return this.#rows.getOrInsert(latin1(row), { row, reads: [], writes: [] });

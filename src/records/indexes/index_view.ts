@@ -24,8 +24,7 @@ import type { RecordSchema } from '../record_schema.ts';
 import { canFold, planTotals } from '../totals.ts';
 import { namingOperation } from '../../base/calls/watched_promise.ts';
 import { PagedScanner } from '../../base/calls/scanner.ts';
-import { requireOperations, type OwnTable } from '../../base/calls/index.ts';
-import { notingRows, type UsesNow } from '../noted_reads.ts';
+import { requireOperations, type OwnTable, type RowUses } from '../../base/calls/index.ts';
 import { VALUE_BOUNDS } from '../key_range.ts';
 import { encodeLookup, rangeOf, typedRangeOf } from './index_range.ts';
 import type { GivenRange, IndexRange } from './index_range.ts';
@@ -44,6 +43,8 @@ type Given = Omit<ScanOptions, 'prefix' | 'start' | 'stop'> &
   GivenRange &
   Partial<Record<'where' | 'select', unknown>> &
   Pick<PageOptions, 'cursor'>;
+/** Returns what notes the running call; null if it is no part of a transaction's work. */
+type UsesNow = () => RowUses | null;
 type Read<T> = (reads: SteadyReads, entries: IndexEntries) => T | Promise<T>;
 
 /** A checked call. */
@@ -177,13 +178,13 @@ export class IndexView {
     selected?: [],
   ): Omit<IndexQuery<ReadPlan>, 'range'> {
     // The records of an index lie anywhere in its table, so each read is one of the whole table.
-    const listener = this.#uses()?.scan({ asOf: given?.asOf ?? 'now' });
+    this.#uses()?.scan({ asOf: given?.asOf ?? 'now' });
     if (given === undefined && selected === undefined)
-      return { plan: notingRows(this.#reads.plan(undefined), listener), asOf: undefined };
+      return { plan: this.#reads.plan(undefined), asOf: undefined };
     checkOptionNames(given ?? {}, names, 'a read through an index');
     const { where, select = selected, asOf } = given ?? {};
     const isWhole = where === undefined && select === undefined;
-    const plan = notingRows(this.#reads.plan(isWhole ? undefined : { where, select }), listener);
+    const plan = this.#reads.plan(isWhole ? undefined : { where, select });
     const entries = this.#known.entriesOf(this.#name);
     const options = select === undefined ? plan.options : withIndexed(plan.options, entries);
     return { plan: { ...plan, options }, asOf: asOf === 'now' ? undefined : copyArgument(asOf) };

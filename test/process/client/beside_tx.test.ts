@@ -1,9 +1,10 @@
-/** The probable mistakes of calls that a transaction's work makes beside `tx`, on every backend. */
+/** The calls that a transaction's work makes beside `tx`, on every backend. */
+import { AsyncResource } from 'node:async_hooks';
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { BufferedWriter, codecs, declareTable, open } from '../../../src/index.ts';
-import { orderedKey, required } from '../../../src/index.ts';
+import { orderedKey, required, typedTable } from '../../../src/index.ts';
 import { overriding } from '../../../src/io/index.ts';
 import { BACKENDS, dropAll, uniqueName } from '../../support/backends.ts';
 import type { Opened } from '../../support/backends.ts';
@@ -45,9 +46,9 @@ const UNTYPED_READS: ((table: Any) => unknown)[] = [
   (t) => t.exists(Buffer.from('p/a')),
   (t) => t.getMany(['p/b', 'p/a']),
   (t) => t.batch([{ get: 'p/a' }]),
-  (t) => t.scan().toArray(),
-  (t) => t.scan().nextBatch(1),
-  (t) => firstOf(t.scan()),
+  (t) => t.scan({ prefix: 'p/' }).toArray(),
+  (t) => t.scan({ start: 'p/b', stop: 'p/', reversed: true }).nextBatch(1),
+  (t) => t.count({ prefix: 'p/' }),
 ];
 const TYPED_READS: ((table: Any) => unknown)[] = [
   (t) => t.get(A),
@@ -56,8 +57,10 @@ const TYPED_READS: ((table: Any) => unknown)[] = [
   (t) => t.history(A, 'n'),
   (t) => t.raw.get(key.encode(A as Any)),
   (t) => t.scan({ prefix: ['p'], where: ONE }).toArray(),
-  (t) => firstOf(t.scan()),
-  (t) => t.page({ limit: 1 }),
+  (t) => t.page({ prefix: ['p'], limit: 1 }),
+  (t) => t.count({ prefix: ['p'] }),
+  (t) => t.aggregate({ prefix: ['p'], sum: ['n'] }),
+  (t) => t.batch([{ get: A }]),
 ];
 const UNTYPED_WRITES: ((table: Any, row: string) => unknown)[] = [
   (t, row) => t.put(row, CELL),
@@ -75,6 +78,7 @@ const UNTYPED_WRITES: ((table: Any, row: string) => unknown)[] = [
 const TYPED_WRITES: ((table: Any) => unknown)[] = [
   (t) => t.put(B, ONE),
   (t) => t.update(B, ONE),
+  (t) => t.replace(B, ONE),
   (t) => t.increment(B, ONE),
   (t) => t.batch([{ delete: B }]),
   (t) => t.mutateRows([{ update: B, values: ONE }]),
@@ -86,9 +90,9 @@ describe.each(BACKENDS)('$name', (backend) => {
   let opened: Opened, db: Any, audit: Any;
   let count = 0;
   // A connection warns once for each table, so each case that warns needs its own.
-  const untyped = async (more: object = {}): Promise<Any> => {
+  const untyped = async (): Promise<Any> => {
     const name = `${prefix}_${count++}`;
-    await db.admin.createTable({ name, families: ['d'], ...more });
+    await db.admin.createTable({ name, families: ['d'], ...POLICY });
     await db.table(name).batch(['p/a', 'p/b'].map((put) => ({ put, values: CELL })));
     return db.table(name);
   };
@@ -103,19 +107,27 @@ describe.each(BACKENDS)('$name', (backend) => {
     );
     return table;
   };
-  /** Returns the codes of the warnings. It alternates between `db.transact` and `table.transact`. */
-  const run = async (table: Any, work: Work, isWide = count % 2 === 0): Promise<string[]> => {
-    const isTyped = 'raw' in table;
-    if (isWide && !backend.isNative) {
-      await db.transact(async (tx: Any) => {
-        await work(isTyped ? table.within(tx) : tx.table(table.name), table);
-      });
-    } else
-      await table.transact(
-        isTyped ? { prefix: ['p'] } : 'p/',
-        async (tx: Any) => await work(tx, table),
-      );
-    return codes.splice(0);
+  /** Returns the code of the refusal, and those of the warnings. */
+  const outcome = async (transaction: Promise<unknown>): Promise<string[]> => {
+    const refused = await transaction.then(
+      () => [],
+      (error) => (error.mistake ? [error.mistake] : Promise.reject(error)),
+    );
+    return [...refused, ...codes.splice(0).map((code) => `warns ${code}`)];
+  };
+  const wide = (table: Any, work: Work): Promise<string[]> =>
+    outcome(
+      db.transact(async (tx: Any) => {
+        await work('raw' in table ? table.within(tx) : tx.table(table.name), table);
+      }),
+    );
+  const on = (target: unknown, table: Any, work: Work): Promise<string[]> =>
+    outcome(table.transact(target, async (tx: Any) => void (await work(tx, table))));
+  /** Returns the outcome under a `{ prefix }`, which `db.transact` must have too. */
+  const run = async (table: Any, work: Work): Promise<string[]> => {
+    const found = await on({ prefix: 'raw' in table ? ['p'] : 'p/' }, table, work);
+    if (!backend.isNative) expect(await wide(table, work), String(work)).toEqual(found);
+    return found;
   };
 
   beforeAll(async () => {
@@ -127,53 +139,166 @@ describe.each(BACKENDS)('$name', (backend) => {
     await opened.close();
   });
 
-  test('a write through tx to a row that was read only beside it warns', async () => {
+  test('a read beside tx and a write through it are refused, in either order', async () => {
+    const [plain, typed, expiring] = [
+      await untyped(),
+      await declared(),
+      await declared({ expiry: 'record' }),
+    ];
     for (const read of UNTYPED_READS) {
-      const work: Work = async (own, table) => (await read(table), own.put('p/a', CELL));
-      expect(await run(await untyped(), work), String(read)).toEqual([READ]);
+      const put = (own: Any): unknown => own.put('p/new', CELL);
+      expect(await run(plain, async (own) => (await read(plain), put(own))), String(read)).toEqual([
+        READ,
+      ]);
+      expect(await run(plain, async (own) => (put(own), read(plain))), String(read)).toEqual([
+        READ,
+      ]);
+      expect(await run(plain, async (own) => (await own.get('p/a'), read(plain)))).toEqual([]);
     }
     for (const [i, read] of TYPED_READS.entries()) {
-      const write = ['put', 'update', 'increment', 'replace'][i % 4]!;
-      const work: Work = async (own, table) => (await read(table), own[write](A, ONE));
-      const table = await declared(i % 3 === 0 ? { expiry: 'record' } : {});
-      expect(await run(table, work), String(read)).toEqual([READ]);
+      const name = ['put', 'update', 'increment', 'replace'][i % 4]!;
+      const write = (own: Any): unknown => own[name](B, { n: 5n });
+      const table = i % 3 === 0 ? expiring : typed;
+      expect(
+        await run(table, async (own) => (await read(table), write(own))),
+        String(read),
+      ).toEqual([READ]);
+      expect(
+        await run(table, async (own) => (await write(own), read(table))),
+        String(read),
+      ).toEqual([READ]);
     }
-    const create: Work = async (own, table) => (await table.get(NEW)) ?? own.put(NEW, ONE);
-    expect(await run(await declared(), create)).toEqual([READ]);
+    expect([await plain.count(), await typed.get(B), await expiring.get(B)]).toEqual([2, ONE, ONE]);
   });
 
-  test('a write beside tx to a table that tx uses warns, before or after that use', async () => {
-    for (const write of UNTYPED_WRITES) {
-      const work: Work = async (own, table) => (await own.get('p/a'), write(table, 'q'));
-      expect(await run(await untyped(), work), String(write)).toEqual([WRITE]);
-    }
-    for (const [i, write] of TYPED_WRITES.entries()) {
-      const work: Work = async (own, table) => (await write(table), own.put(A, ONE));
-      const table = await declared(i < 2 ? { expiry: 'record' } : {});
-      expect(await run(table, work), String(write)).toEqual([WRITE]);
-    }
-    expect(await run(await declared(), (_, table) => table.put(A, ONE), false)).toEqual([WRITE]);
-  });
-
-  test.skipIf(backend.isNative)('reads through an index and of a range count too', async () => {
-    const indexed = (): Promise<Any> => declared({ indexes: { byN: { on: ['n'] } } });
-    const reads: ((table: Any) => unknown)[] = [
-      (t) => t.index('byN').get([1n]),
-      (t) => t.index('byN').scan().toArray(),
-      (t) => t.index('byN').page(),
+  test('a write beside tx to a table that tx has used is refused, and changes nothing', async () => {
+    const [plain, typed, expiring] = [
+      await untyped(),
+      await declared(),
+      await declared({ expiry: 'record' }),
     ];
-    for (const read of reads) {
-      const work: Work = async (own, table) => (await read(table), own.delete(A));
-      expect(await run(await indexed(), work), String(read)).toEqual([READ]);
+    const cells = (): Promise<unknown> =>
+      Promise.all(
+        [plain, typed.raw, expiring.raw].map(async (one) =>
+          (await one.scan().toArray()).map(({ cells }: Any) => cells),
+        ),
+      );
+    const before = await cells();
+    for (const write of UNTYPED_WRITES) {
+      const work: Work = async (own) => (await own.get('p/a'), write(plain, 'p/b'));
+      expect(await run(plain, work), String(write)).toEqual([WRITE]);
     }
-    const table = await indexed();
-    const after =
-      (read: (own: Any) => unknown): Work =>
-      async (own) => (await table.get(A), await read(own), own.put(A, ONE));
-    for (const read of [...reads, ...TYPED_READS])
-      expect(await run(table, after(read), true), String(read)).toEqual([]);
-    const others = after((own) => own.scan({ start: A, startInclusive: false }));
-    expect(await run(table, others)).toEqual([READ]);
+    for (const write of TYPED_WRITES) {
+      for (const table of String(write).includes('mutateRows') ? [typed] : [typed, expiring])
+        expect(
+          await run(table, async (own) => (own.delete(A), write(table))),
+          String(write),
+        ).toEqual([WRITE]);
+    }
+    expect(await cells()).toEqual(before);
+  });
+
+  test('a write beside tx that comes first stays, and the error says so', async () => {
+    const table = await declared();
+    const work = async (tx: Any): Promise<unknown> => (await table.increment(B, ONE), tx.get(A));
+    await expect(table.transact({ prefix: ['p'] }, work)).rejects.toMatchObject({
+      code: 'IllegalArgumentException',
+      mistake: WRITE,
+      message: expect.stringMatching(/has called increment .* stays committed.*within\(tx\)/),
+    });
+    expect(await table.get(B)).toEqual({ n: 2n });
+  });
+
+  test('work that handles the refusal commits nothing, and its caller gets the refusal', async () => {
+    const table = await declared();
+    const ignore = (): null => null;
+    const cases: [Work, string][] = [
+      [async (own) => (own.put(NEW, ONE), table.put(NEW, ONE).catch(ignore)), WRITE],
+      [async (own) => (own.put(NEW, ONE), table.get(A).catch(ignore)), READ],
+      [
+        (own) =>
+          table
+            .get(A)
+            .then(() => own.put(NEW, ONE))
+            .catch(ignore),
+        READ,
+      ],
+      [
+        async (own) => (
+          own.put(NEW, ONE),
+          table.get(A).catch(() => Promise.reject(new Error('failed')))
+        ),
+        READ,
+      ],
+    ];
+    for (const [work, code] of cases) expect(await run(table, work), String(work)).toEqual([code]);
+    expect(await table.get(NEW)).toBeNull();
+  });
+
+  test.skipIf(backend.isNative)('refused work does not run again after a conflict', async () => {
+    const [table, other] = [await declared(), await declared()];
+    const rival = AsyncResource.bind(() => other.increment(A, ONE));
+    const transaction = db.transact(async (tx: Any) => {
+      await other.within(tx).get(A);
+      await rival();
+      await table.increment(A, ONE);
+      await table.within(tx).get(A);
+    });
+    expect([await outcome(transaction), await table.get(A)]).toEqual([[WRITE], { n: 2n }]);
+  });
+
+  test.skipIf(backend.isNative)(
+    'a read of the whole table or of an index counts only in db.transact',
+    async () => {
+      const table = await declared({ indexes: { byN: { on: ['n'] } } });
+      const reads: ((table: Any) => unknown)[] = [
+        (t) => t.index('byN').get([1n]),
+        (t) => t.index('byN').scan().toArray(),
+        (t) => t.index('byN').page(),
+        (t) => t.index('byN').count(),
+        (t) => t.count(),
+        (t) => firstOf(t.scan({ start: A })),
+        (t) => t.count({ stop: B }),
+      ];
+      for (const read of reads) {
+        const work: Work = async (own) => (await read(table), own.put(A, ONE));
+        expect(await wide(table, work), String(read)).toEqual([READ]);
+        for (const target of [{ prefix: ['p'] }, A])
+          expect(await on(target, table, work), String(read)).toEqual([]);
+        expect(await wide(table, async (own) => (await read(own), table.put(B, ONE)))).toEqual([
+          WRITE,
+        ]);
+      }
+    },
+  );
+
+  test.skipIf(backend.isNative)(
+    'candidates may be found before transact, or as of a TSO',
+    async () => {
+      const table = await declared();
+      const raise = (find: () => Promise<Any[]>): Promise<string[]> =>
+        wide(table, async (own) => {
+          for (const { row } of await find())
+            await own.update(row, { n: (await own.get(row)).n + 1n });
+        });
+      const find = (options?: object): Promise<Any[]> => table.scan(options).toArray();
+      const before = await find();
+      expect(await raise(find)).toEqual([READ]);
+      expect(await raise(async () => before)).toEqual([]);
+      expect(await raise(async () => find({ asOf: await db.tso() }))).toEqual([]);
+      expect(await table.get(A)).toEqual({ n: 3n });
+    },
+  );
+
+  test('a view of a wrapper is judged by the calls that reach the table', async () => {
+    const table = await untyped();
+    const view: Any = typedTable({ ...table }, { 'd:n': codecs.long });
+    expect(await run(table, async (own) => (await view.get('p/a'), own.delete('p/a')))).toEqual([
+      READ,
+    ]);
+    expect(await run(table, async (own) => (await own.get('p/a'), view.put('p/a', CELL)))).toEqual([
+      WRITE,
+    ]);
   });
 
   test.skipIf(backend.isNative)('work that forgets tx altogether warns at its end', async () => {
@@ -219,41 +344,104 @@ describe.each(BACKENDS)('$name', (backend) => {
     }
   });
 
-  test('with { prefix }, only a write beside tx to a row of the prefix warns', async () => {
-    const inPrefix = (table: Any, prefix: unknown, write: () => unknown): Promise<string[]> =>
-      table.transact({ prefix }, async () => await write()).then(() => codes.splice(0));
-    for (const write of UNTYPED_WRITES) {
-      const table = await untyped(POLICY);
-      expect(await inPrefix(table, 'p/', () => write(table, 'q/')), String(write)).toEqual([]);
-      expect(await inPrefix(table, 'q/', () => write(table, 'q/')), String(write)).toEqual([WRITE]);
-    }
-    for (const write of TYPED_WRITES) {
+  test('work that forgets the tx of table.transact warns', async () => {
+    for (const target of [{ prefix: ['p'] }, ['p'], A]) {
       const table = await declared();
-      for (const prefix of [['q'], A])
-        expect(await inPrefix(table, prefix, () => write(table)), String(write)).toEqual([]);
-      expect(await inPrefix(table, B, () => write(table)), String(write)).toEqual([WRITE]);
+      expect(
+        await on(target, table, async () => (await table.put(['q', 'a'], ONE), audit.put(A, ONE))),
+      ).toEqual([]);
+      expect(await on(target, table, () => table.put(A, ONE))).toEqual([`warns ${WRITE}`]);
     }
   });
 
-  test('correct work does not warn', async () => {
+  test('with { prefix }, the rows outside it are free', async () => {
+    const [plain, typed] = [await untyped(), await declared()];
+    for (const write of UNTYPED_WRITES) {
+      for (const row of ['o/', 'p.', 'p0', 'q/']) {
+        const work: Work = async (own) => (
+          own.put('p/a', CELL),
+          await plain.get(row),
+          write(plain, row)
+        );
+        expect(await on({ prefix: 'p/' }, plain, work), `${row} ${String(write)}`).toEqual([]);
+      }
+    }
+    for (const write of TYPED_WRITES) {
+      await typed.put(B, ONE);
+      expect(
+        await on({ prefix: A }, typed, async (own) => (own.put(A, ONE), write(typed))),
+        String(write),
+      ).toEqual([]);
+    }
+    const clear = (range: object): Promise<string[]> =>
+      on({ prefix: 'p/' }, plain, async (own) => (await own.get('p/a'), plain.deleteRange(range)));
+    for (const range of [
+      { start: 'a', stop: 'p/' },
+      { start: 'p0', stop: 'z' },
+    ])
+      expect(await clear(range)).toEqual([]);
+    for (const range of [{ start: 'a', stop: 'p/0' }, { start: 'p/z', stop: 'z' }, { prefix: 'p' }])
+      expect(await clear(range)).toEqual([WRITE]);
+  });
+
+  test('a row as the target counts alone, until tx uses its neighbours', async () => {
+    const table = await untyped();
+    const cases: [Work, string[]][] = [
+      [async (own) => (await table.get('p/a'), own.put('p/a', CELL)), [READ]],
+      [async (own) => (await table.count({ prefix: 'p/a' }), own.put('p/a', CELL)), [READ]],
+      [async (own) => (await table.getMany(['p/ab', 'p/b']), own.put('p/a', CELL)), []],
+      [async (own) => (own.put('p/a', CELL), table.put('p/ab', CELL)), []],
+      [async (own) => (await table.get('p/ab'), own.put('p/ab', CELL)), [READ]],
+      [async (own) => (await table.get('p/b'), own.put('p/b', CELL)), [READ]],
+      [async (own) => (await own.get('p/b'), table.put('p/b', CELL)), [WRITE]],
+      [async (own) => (await own.get('p/b'), table.put('q/b', CELL)), []],
+    ];
+    for (const [work, expected] of cases)
+      expect(await on('p/a', table, work), String(work)).toEqual(expected);
+  });
+
+  test('correct work is not refused, and does not warn', async () => {
     const table = await declared({ expiry: 'record' });
     await using other = await open();
     const twin: Any = await declareTable(other, { name: table.raw.name, key, fields: FIELDS });
     const works: Work[] = [
       async (own) => own.put(A, await own.get(A)),
       async (own) => (await own.get(A), await audit.put(A, ONE), own.put(A, ONE)),
-      async (own) => (await audit.get(A), await table.get(B), own.put(A, ONE)),
-      async (own) => (await table.get(A), await own.get(A), own.put(A, ONE)),
-      async (own) => (await own.put(A, ONE), table.get(A)),
-      async (own) => (await table.count(), await firstOf(table.scan()), own.put(B, ONE)),
-      async (own) => (await table.batch([{ get: B }]), own.put(A, ONE)),
+      async (own) => (await audit.get(A), await audit.count(), own.put(A, ONE)),
+      async (own) => (await table.get(A), await table.count(), own.get(A)),
       async (own) => (await twin.get(A), await twin.put(A, ONE), own.put(A, ONE)),
       async (own) => (await audit.transact(A, async (tx: Any) => tx.put(A, ONE)), own.put(A, ONE)),
     ];
-    for (const work of works) {
-      for (const isWide of [true, false])
-        expect(await run(table, work, isWide), String(work)).toEqual([]);
-    }
+    for (const work of works) expect(await run(table, work), String(work)).toEqual([]);
+    if (backend.isNative) return;
+    // A unit of work may open all its tables, and use only some.
+    const opening = db.transact(async (tx: Any) => {
+      const [own] = [table.within(tx), audit.within(tx)];
+      own.put(A, await own.get(A));
+      await audit.put(A, ONE);
+    });
+    expect(await outcome(opening)).toEqual([]);
+  });
+
+  test("a queue's job counts as that of the work which runs it, unless it is bound", async () => {
+    const table = await declared();
+    const tried = async (bind: (job: () => unknown) => () => unknown): Promise<string[]> => {
+      let job = bind(() => table.put(B, ONE));
+      return on(
+        { prefix: ['p'] },
+        table,
+        async (own) => (await own.get(A), await job(), (job = () => null)),
+      );
+    };
+    expect(await tried((job) => job)).toEqual([WRITE]);
+    expect(await tried((job) => AsyncResource.bind(job))).toEqual([]);
+  });
+
+  test('a timer that fires while its work runs is part of it', async () => {
+    const table = await declared();
+    const beat = (): Promise<unknown> =>
+      new Promise((resolve) => setTimeout(() => resolve(table.put(B, ONE))));
+    expect(await run(table, async (own) => (await own.get(A), beat()))).toEqual([WRITE]);
   });
 
   test('the calls of other callers, and those after the work, are not its own', async () => {
@@ -270,20 +458,35 @@ describe.each(BACKENDS)('$name', (backend) => {
       late = ended!.promise.then(() => table.put(B, ONE));
       own.put(A, ONE);
     };
-    expect(await run(table, first)).toEqual([]);
+    const inPrefix = (table: Any, work: Work): Promise<string[]> =>
+      on({ prefix: ['p'] }, table, work);
+    expect(await inPrefix(table, first)).toEqual([]);
     // While another work runs, calls are followed.
-    expect(await run(audit, () => (ended!.resolve(), Promise.all([other, late])))).toEqual([]);
+    expect(await inPrefix(audit, () => (ended!.resolve(), Promise.all([other, late])))).toEqual([]);
     const deposit: Work = async (own) => own.put(A, { n: (await own.get(A)).n + 1n });
-    const all = Array.from({ length: 10 }, () => [run(table, deposit), table.increment(B, ONE)]);
+    const all = Array.from({ length: 10 }, () => [
+      inPrefix(table, deposit),
+      table.increment(B, ONE),
+    ]);
     expect((await Promise.all(all.flat())).filter(Array.isArray).flat()).toEqual([]);
     expect([codes, await table.get(A)]).toEqual([[], { n: 11n }]);
   });
 
   test("a shared buffer's writes are not those of the work that flushes it", async () => {
     const table = await untyped();
-    await using writer = new BufferedWriter(table);
-    await writer.put('q', CELL);
-    expect(await run(table, async (own) => (await own.get('p/a'), writer.flush()))).toEqual([]);
+    for (const given of [table, { ...table }]) {
+      const noted: unknown[] = [];
+      const onError = (): unknown => noted.push(table.put('p/failed', CELL));
+      await using writer = new BufferedWriter(given, { onError });
+      const work: Work = async (own) => {
+        await own.get('p/a');
+        await writer.put('p/q', CELL);
+        await writer.put('p/q', { 'none:n': 1n });
+        await writer.flush();
+        expect(await Promise.all(noted)).not.toHaveLength(0);
+      };
+      expect(await run(table, work)).toEqual([]);
+    }
   });
 
   test.skipIf(backend.isNative)(
@@ -316,83 +519,19 @@ describe.each(BACKENDS)('$name', (backend) => {
   });
 });
 
-test('under strict, the mistake throws and nothing is written', async () => {
-  await using db = await open(undefined, { inMemory: true, strict: true });
-  const table: Any = await declareTable(db, { name: 't', key, fields: FIELDS });
-  const cases: [Work, string][] = [
-    [async (own) => (await table.get(A), own.put(A, ONE)), READ],
-    [async (own) => (await own.put(A, ONE), table.put(B, ONE)), WRITE],
-  ];
-  for (const [work, mistake] of cases) {
-    const call = db.transact(async (tx) => await work(table.within(tx), table));
-    await expect(call).rejects.toMatchObject({ code: 'IllegalArgumentException', mistake });
-  }
-  expect([await table.count(), codes]).toEqual([0, []]);
-  const stale = db.transact(async (tx) => await cases[0]![0](table.within(tx), table));
-  await expect(stale).rejects.toThrow('writes row [p, a] of table t');
-});
-
-test('under strict, a mistake whose error does not reach the caller warns', async () => {
-  const ignore = (): null => null;
-  const cases: [Work, string][] = [
-    [async (own, table) => (await own.get(A), table.put(A, ONE).catch(ignore)), WRITE],
-    [
-      async (own, table) =>
-        table
-          .get(A)
-          .then(() => own.put(A, ONE))
-          .catch(ignore),
-      READ,
-    ],
-    [
-      async (own, table) =>
-        table
-          .put(B, ONE)
-          .then(() => own.get(A))
-          .catch(ignore),
-      WRITE,
-    ],
-    [
-      async (own, table) => {
-        await own.get(A);
-        await table.put(A, ONE).catch(() => Promise.reject(new Error('the payment failed')));
-      },
-      WRITE,
-    ],
-  ];
-  for (const [work, mistake] of cases) {
-    await using db = await open(undefined, { inMemory: true, strict: true });
-    const table: Any = await declareTable(db, { name: 't', key, fields: FIELDS });
-    await db.transact(async (tx) => await work(table.within(tx), table)).catch(ignore);
-    expect(codes.splice(0), String(work)).toEqual([mistake]);
-  }
-});
-
-test('only a test runner turns the check on, and it follows nothing between works', async () => {
+test('a program that is no test is refused too, and nothing is followed between works', async () => {
   const program = `
     import { AsyncLocalStorage } from 'node:async_hooks';
     const used = new Set(), { run } = AsyncLocalStorage.prototype;
-    let hasRun = false;
-    AsyncLocalStorage.prototype.run = function (...args) { hasRun = true; used.add(this); return run.apply(this, args); };
-    const db = await (await import('cellardb')).open(undefined, { inMemory: true, strict: true });
+    AsyncLocalStorage.prototype.run = function (...args) { used.add(this); return run.apply(this, args); };
+    const db = await (await import('cellardb')).open();
     await db.admin.createTable({ name: 't', families: ['d'] });
     const work = async (tx) => (await db.table('t').get('r'), tx.table('t').put('r', { 'd:n': 1n }));
     const outcome = await db.transact(work).then(() => 'done', (error) => error.mistake);
-    await new Promise(setImmediate);
-    console.log(outcome, hasRun, [...used].filter((one) => one.getStore() !== undefined).length);
+    console.log(outcome, used.size, [...used].filter((one) => one.getStore() !== undefined).length);
     await db.close();`;
-  const outputWith = async (env: object): Promise<string> => {
-    const args = ['--input-type=module', '-e', program];
-    return (
-      await promisify(execFile)(process.execPath, args, { env: { ...env }, cwd: ROOT })
-    ).stdout.trim();
-  };
-  expect(await outputWith({ NODE_ENV: 'production' })).toBe('done false 0');
-  for (const env of [
-    { NODE_ENV: 'test' },
-    { VITEST: 'true' },
-    { JEST_WORKER_ID: '1' },
-    { NODE_TEST_CONTEXT: 'child-v8' },
-  ])
-    expect(await outputWith(env)).toBe(`${READ} true 0`);
+  const args = ['--input-type=module', '-e', program];
+  const options = { env: { NODE_ENV: 'production' }, cwd: ROOT };
+  const { stdout } = await promisify(execFile)(process.execPath, args, options);
+  expect(stdout.trim()).toBe(`${READ} 1 0`);
 });

@@ -1,11 +1,11 @@
 /** Interactive transactions over any rows, regions and tables. */
 import { describe, expect, test } from 'vitest';
+import { outsideWork } from '../../../../src/base/calls/index.ts';
 import { seeded } from '../../../../src/io/index.ts';
 import { TransactionConflictException } from '../../../../src/base/model/index.ts';
 import type { WorkOptions } from '../../../../src/base/model/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { contentOf, onStore } from '../../../support/transactions.ts';
-import { expectMistakes } from '../../../support/mistakes.ts';
 
 const numberOf = async (connection: StoreConnection, table: string, row: string): Promise<bigint> =>
   (await connection.table(table).get(row))?.int64('f:n') ?? 0n;
@@ -62,7 +62,6 @@ describe('transact over the whole store', () => {
   });
 
   test('serializable by default: no write skew; snapshot allows it, and keeps the first committer', async () => {
-    expectMistakes('CELLAR_WRITE_BESIDE_TX');
     await onStore(2, async (connection) => {
       const onCall = async (options: WorkOptions): Promise<bigint[]> => {
         for (const row of ['alice', 'zoe']) await connection.table('t').put(row, { 'f:n': 1n });
@@ -86,7 +85,8 @@ describe('transact over the whole store', () => {
       const { attempts } = await connection.transact(
         async (tx) => {
           const before = (await tx.table('t').get('alice'))?.int64('f:n') ?? 0n;
-          if (works++ === 0) await connection.table('t').put('alice', { 'f:n': 10n });
+          if (works++ === 0)
+            await outsideWork(() => connection.table('t').put('alice', { 'f:n': 10n }));
           tx.table('t').put('alice', { 'f:n': before + 1n });
         },
         { isolation: 'snapshot' },

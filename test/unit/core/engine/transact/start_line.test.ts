@@ -1,8 +1,8 @@
 /** Transactions start one after another, unless their work waits. */
 import { expect, test, vi } from 'vitest';
+import { outsideWork } from '../../../../../src/base/calls/index.ts';
 import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import { contentOf, onStore } from '../../../../support/transactions.ts';
-import { expectMistakes } from '../../../../support/mistakes.ts';
 
 const add = async (tx, row = 'hot') => {
   const before = (await tx.table('t').get(row))?.int64('f:n') ?? 0n;
@@ -56,11 +56,12 @@ test.each([
   ['a late get', (table) => Promise.resolve().then(() => table.get('hot'))],
   ['a get beside tx', async (table, tx) => (await Promise.all([tx.get('x'), table.get('hot')]))[1]],
 ])('work that reads outside tx (%s) conflicts with the commits since its call', async (_, read) => {
-  expectMistakes('CELLAR_READ_BESIDE_TX');
   await using db = await openEmbedded();
   await db.admin.createTable({ name: 't', families: ['f'] });
   const work = async (tx) => {
-    const before = (await read(db.table('t'), tx.table('t')))?.int64('f:n') ?? 0n;
+    // As a second connection of this process would, whose reads are not refused.
+    const before =
+      (await outsideWork(() => read(db.table('t'), tx.table('t'))))?.int64('f:n') ?? 0n;
     tx.table('t').put('hot', { 'f:n': before + 1n });
   };
   await many(8, () => db.transact(work, { isolation: 'snapshot' }));
@@ -92,14 +93,13 @@ test('work may wait for a transaction that stands behind it', () =>
 
 test('nested transactions, and work that throws, leave the line free', () =>
   onStore(4, async (db) => {
-    expectMistakes('CELLAR_WRITE_BESIDE_TX');
     const fail = () => {
       throw new Error('no');
     };
     await many(20, (i) =>
       db.transact(async (tx) => {
         await expect(db.transact(fail)).rejects.toThrow('no');
-        await db.transact(add);
+        await outsideWork(() => db.transact(add));
         await add(tx, `r${i}`);
       }),
     );

@@ -1,12 +1,11 @@
 /** A write since a transaction's moment is a conflict, whatever has become of its region before the transaction looks. */
 import { describe, expect, test } from 'vitest';
+import { outsideWork } from '../../../../../src/base/calls/index.ts';
 import { openEmbedded } from '../../../../../src/embedded/index.ts';
 import { simEnv } from '../../../../../src/io/index.ts';
-import { expectMistakes } from '../../../../support/mistakes.ts';
 
 describe.each(['serializable', 'snapshot'] as const)('%s', (isolation) => {
   test.each(['split', 'merge', 'flush'])('no update is lost over a %s', async (change) => {
-    expectMistakes('CELLAR_WRITE_BESIDE_TX');
     const env = simEnv({ seed: 1 });
     const store = await env.drive(
       openEmbedded('/data', { env, blockingSync: false, autoCompact: false }),
@@ -27,7 +26,7 @@ describe.each(['serializable', 'snapshot'] as const)('%s', (isolation) => {
     await env.drive(
       store.transact(
         async (tx) => {
-          await (overtaken ??= overtake());
+          await (overtaken ??= outsideWork(overtake));
           const old = await tx.table('t').get('r');
           tx.table('t').put('r', { 'f:q': `${old?.text('f:q')}, third` });
         },

@@ -1,10 +1,10 @@
 /** Transactions that lose a conflict get turns, on a simulated clock. */
 import { expect, test } from 'vitest';
+import { outsideWork } from '../../../../../src/base/calls/index.ts';
 import { Caller } from '../../../../../src/core/engine/index.ts';
 import { TURN_LEASE_MS_MIN } from '../../../../../src/core/engine/commit/turns.ts';
 import { toTransact } from '../../../../../src/base/calls/index.ts';
 import { onStore } from '../../../../support/transactions.ts';
-import { expectMistakes } from '../../../../support/mistakes.ts';
 
 const ONE = { 'f:n': 1 };
 const add = (tx) => tx.table('t').increment('hot', ONE);
@@ -74,13 +74,12 @@ test('a stalled client costs the others one lease, however many turns it waits f
 });
 
 test("calls from a transaction's work do not wait for its turn", async () => {
-  expectMistakes('CELLAR_WRITE_BESIDE_TX');
   await onStore(4, async (db, { clock }) => {
     const startMs = clock.monotonicMs();
     const work = async (tx) => {
       await add(tx);
       tx.table('t').put('log', { 'f:last': 'outer' });
-      await db.transact((inner) => inner.table('t').increment('log', ONE));
+      await outsideWork(() => db.transact((inner) => inner.table('t').increment('log', ONE)));
     };
     const all = await Promise.all([1, 2, 3].map(() => db.transact(work)));
     const runs = all.reduce((sum, { attempts }) => sum + attempts, 0);

@@ -1,14 +1,13 @@
 /**
- * A check for tests may add a failure, but never removes one, and it throws only where it is sure.
- * Seeded programs run on the built library as production loads it, and as a test runner does.
+ * Seeded programs mix calls through `tx` and beside it. Exactly those that break the rule are refused,
+ * and a fixture's forced retry changes no other outcome.
  */
-import { createRequire } from 'node:module';
-import path from 'node:path';
 import { expect, test, vi } from 'vitest';
+import * as cellar from '../../../src/index.ts';
 import { seeded } from '../../../src/io/index.ts';
 import type { SeededRandom } from '../../../src/io/index.ts';
+import { storeFixture } from '../../../src/testing/index.ts';
 import { manualHooks } from '../../support/hooks.ts';
-import { ROOT } from '../../support/pages.ts';
 
 // oxlint-disable-next-line typescript/no-explicit-any
 type Any = any;
@@ -66,31 +65,13 @@ const accessesOf = ({ steps }: Transaction): Access[] =>
     return 'table' in step ? [step] : [];
   });
 
-/** Whether the work uses rows beside `tx` that belong to `tx`. Without that, no mistake is certain. */
+/** Whether the work breaks the rule if all its steps run. */
 function mixes(transaction: Transaction): boolean {
   const all = accessesOf(transaction);
-  const belongs = ({ table, key }: Access): boolean =>
-    transaction.hasPrefix
-      ? table === 'wallets' && key[0] === 'ada'
-      : all.some((one) => one.isInTx && one.table === table);
-  return all.some((one) => !one.isInTx && belongs(one));
-}
-
-/** Returns a copy of the built library of its own, loaded with or without a test runner. */
-function load(isUnderTest: boolean): Any {
-  const require = createRequire(import.meta.url);
-  const dist = path.join(ROOT, 'dist');
-  for (const file of Object.keys(require.cache))
-    if (file.startsWith(dist)) Reflect.deleteProperty(require.cache, file);
-  vi.stubEnv('VITEST', '');
-  vi.stubEnv('NODE_ENV', isUnderTest ? 'test' : 'production');
-  try {
-    const library = require(`${dist}/bundle/library.cjs`);
-    // Loading `cellardb/testing` turns the checks on.
-    return isUnderTest ? { ...library, ...require(`${dist}/bundle/testing.cjs`) } : library;
-  } finally {
-    vi.unstubAllEnvs();
-  }
+  const counts = ({ key }: Access): boolean => !transaction.hasPrefix || key[0] === 'ada';
+  const clash = (beside: Access, own: Access): boolean =>
+    own.isInTx && own.table === beside.table && [own.kind, beside.kind].includes('put');
+  return all.some((one) => !one.isInTx && counts(one) && all.some((own) => clash(one, own)));
 }
 
 async function declareTables({ declareTable, orderedKey, codecs }: Any, db: Any): Promise<Any> {
@@ -136,23 +117,20 @@ function transact(db: Any, tables: Any, given: Transaction, repeatsNothing: bool
   return given.hasPrefix ? tables.wallets.transact({ prefix: ['ada'] }, work) : db.transact(work);
 }
 
-/** Returns a store with the tables: a fixture's in a test, and a plain one in production. */
-async function openStore(cellar: Any, options: Any): Promise<Any> {
-  const setUp = (db: Any): Promise<Any> => declareTables(cellar, db);
-  if (cellar.storeFixture === undefined) {
-    const db = await cellar.open(undefined, { ...options, inMemory: true });
-    return { db, value: await setUp(db), end: () => db.close() };
-  }
+async function openStore(options: Any): Promise<Any> {
   const hooks = manualHooks();
-  const fixture = cellar.storeFixture(hooks, { ...options, setUp });
+  const fixture = storeFixture(hooks, {
+    ...options,
+    setUp: (db: Any) => declareTables(cellar, db),
+  });
   await hooks.start();
   await hooks.reset();
   return { db: fixture.db, value: fixture.value, end: () => hooks.end() };
 }
 
-async function run(cellar: Any, program: Transaction, options: Any) {
+async function run(program: Transaction, options: Any) {
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
-  const store = await openStore(cellar, { ...options, logger });
+  const store = await openStore({ ...options, logger });
   const { value, error } = await transact(
     store.db,
     store.value,
@@ -172,31 +150,23 @@ async function run(cellar: Any, program: Transaction, options: Any) {
   };
 }
 
-test('each run with checks reports a mistake, or does what production does', async () => {
-  const [production, tested] = [load(false), load(true)];
-  const counts = { same: 0, warned: 0, thrown: 0, failedAlike: 0 };
+test('work is refused if and only if it breaks the rule', async () => {
+  const counts = { passed: 0, warned: 0, refused: 0, failed: 0 };
   for (let seed = 1; seed <= SEEDS; seed++) {
     const program = generate(seeded(seed));
-    const first = await run(production, program, {});
-    expect([first.hasThrown, first.hasWarned]).toEqual([false, false]);
-    for (const strict of [false, true]) {
-      for (const retryTransactions of [false, true]) {
-        const what = JSON.stringify({ seed, strict, retryTransactions, program });
-        const { hasThrown, hasWarned, outcome } = await run(tested, program, {
-          strict,
-          retryTransactions,
-        });
-        expect
-          .soft(hasThrown && !(strict && mixes(program)), `a false refusal: ${what}`)
-          .toBe(false);
-        // Without `strict`, a check changes nothing even where it warns.
-        if (!(hasThrown || hasWarned) || !(strict || retryTransactions))
-          expect.soft(outcome, what).toEqual(first.outcome);
-        if (hasThrown || hasWarned) counts[hasThrown ? 'thrown' : 'warned']++;
-        else counts[outcome.error === undefined ? 'same' : 'failedAlike']++;
-      }
+    const what = JSON.stringify({ seed, program });
+    const { hasThrown, hasWarned, outcome } = await run(program, {});
+    // Work that fails by itself may not reach its mistake.
+    if (!mixes(program) || !/"(throw|duplicate)/.test(what))
+      expect.soft(hasThrown, what).toBe(mixes(program));
+    for (const options of [{ strict: true }, { retryTransactions: true }]) {
+      const other = await run(program, options);
+      expect.soft(other.hasThrown, what).toBe(hasThrown);
+      if (!hasWarned) expect.soft(other.outcome, what).toEqual(outcome);
     }
+    if (hasThrown || hasWarned) counts[hasThrown ? 'refused' : 'warned']++;
+    else counts[outcome.error === undefined ? 'passed' : 'failed']++;
   }
   for (const [name, count] of Object.entries(counts))
-    expect(count, name).toBeGreaterThan(SEEDS / 10);
+    expect(count, name).toBeGreaterThan(SEEDS / 50);
 });
