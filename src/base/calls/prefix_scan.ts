@@ -4,6 +4,7 @@
  */
 import { compareBytes, equalBytes } from '../cell/index.ts';
 import { WrongRegionException } from '../model/index.ts';
+import { justAfter } from '../model/read_spec.ts';
 import type { Result, ScanSpec } from '../model/index.ts';
 import type { SplitGroups } from '../model/descriptors/split_policy.ts';
 import { shownPrefix, shownRange, type KeyedTable } from '../model/shown_keys.ts';
@@ -36,7 +37,11 @@ export interface TransactScan {
   readonly hasPrefix: boolean;
   /** If set, only the results that pass it are returned, and count towards the limit. */
   readonly keeps: ((result: Result) => boolean) | null;
+  /** If set, it gets the results page by page, and none is returned. Such a scan has no limit, nor a filter that counts rows. */
+  readonly takePage: ((results: Result[]) => void) | undefined;
 }
+
+const PAGE_ROWS = 1000;
 
 /** Returns the results of a scan. With a `scope`, it throws WrongRegionException as described above. */
 export function scanInTransaction(
@@ -46,6 +51,8 @@ export function scanInTransaction(
 ): Promise<Result[]> {
   const { keeps } = scan;
   const spec = scope === null ? scan.spec : cutToRegion(scope.bounds, scan.spec);
+  if (scan.takePage !== undefined)
+    return readPages(reader, spec, scan).then(() => (scope && checkEnds(scope, scan, 0), []));
   const found =
     keeps === null
       ? reader.scan(spec)
@@ -53,19 +60,35 @@ export function scanInTransaction(
           .scan({ ...spec, limit: Infinity })
           .then((all) => all.filter(keeps).slice(0, spec.limit));
   if (scope === null) return found;
-  return found.then((results) => {
-    const { from, to, limit, reversed } = scan.spec;
-    if (limit === 0 || (to.length > 0 && compareBytes(from, to) >= 0)) return results;
-    // Reaching the limit excuses only the end towards which the scan runs.
-    const isFull = results.length >= limit && results.filter(isRowEnd).length >= limit;
-    if (!isFull || reversed) checkUpperEnd(scope, scan);
-    if (from.length > 0 && !(isFull && reversed) && !isInRegion(from, scope.bounds))
-      throw outside(scope, from);
-    return results;
-  });
+  return found.then((results) => (checkEnds(scope, scan, rowsIn(results)), results));
 }
 
-const isRowEnd = ({ partial }: Result): boolean => !partial;
+async function readPages(
+  reader: RegionReader,
+  spec: ScanSpec,
+  { keeps, takePage }: TransactScan,
+): Promise<void> {
+  for (let rest = spec; ;) {
+    const page = await reader.scan({ ...rest, limit: PAGE_ROWS });
+    takePage!(keeps === null ? page : page.filter(keeps));
+    if (rowsIn(page) < PAGE_ROWS) return;
+    const last = Buffer.from(page.at(-1)!.row);
+    rest = spec.reversed ? { ...spec, to: last } : { ...spec, from: justAfter(last) };
+  }
+}
+
+const rowsIn = (results: readonly Result[]): number =>
+  results.reduce((rows, { partial }) => (partial ? rows : rows + 1), 0);
+
+function checkEnds(scope: PrefixScope, scan: TransactScan, rows: number): void {
+  const { from, to, limit, reversed } = scan.spec;
+  if (limit === 0 || (to.length > 0 && compareBytes(from, to) >= 0)) return;
+  // Reaching the limit excuses only the end towards which the scan runs.
+  const isFull = rows >= limit;
+  if (!isFull || reversed) checkUpperEnd(scope, scan);
+  if (from.length > 0 && !(isFull && reversed) && !isInRegion(from, scope.bounds))
+    throw outside(scope, from);
+}
 
 /**
  * Returns the scan without its bounds beyond the region. A server repeats the checks, but cannot know

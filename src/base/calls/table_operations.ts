@@ -43,6 +43,7 @@ export class TableOperations {
   readonly #prefix: PrefixScope | null;
   readonly #guard: PrefixGuard | null;
   readonly #unguarded: TransactionBackend;
+  #pagedScans = 0;
 
   /** Throws IllegalArgumentException under `strict`, for a prefix that a split may cut. */
   constructor(
@@ -76,8 +77,12 @@ export class TableOperations {
     });
   }
 
-  /** For `keeps`, see `TransactScan`. */
-  scan(options?: ScanOptions, keeps: TransactScan['keeps'] = null): Promise<Result[]> {
+  /** For `keeps` and `takePage`, see `TransactScan`. */
+  scan(
+    options?: ScanOptions,
+    keeps: TransactScan['keeps'] = null,
+    takePage?: TransactScan['takePage'],
+  ): Promise<Result[]> {
     const reach = this.#guard?.reachOfScans();
     // A scan that waits for the split policy must not see the writes after it.
     return this.list.add(reach instanceof Promise, () => {
@@ -85,12 +90,21 @@ export class TableOperations {
       const hasPrefix = toArgumentBytes(options?.prefix ?? '', 'prefix').length > 0;
       const prepare = (prefix: Uint8Array | undefined): (() => Promise<Result[]>) => {
         const spec = prefix === undefined ? given : this.#guard!.checkScan(given, prefix);
-        return () => scanInTransaction(this.#unguarded, this.#prefix, { spec, hasPrefix, keeps });
+        const scan = { spec, hasPrefix, keeps, takePage };
+        const run = (): Promise<Result[]> => scanInTransaction(this.#unguarded, this.#prefix, scan);
+        if (takePage === undefined) return run;
+        this.#pagedScans++;
+        return () => run().finally(() => this.#pagedScans--);
       };
       return reach instanceof Promise
         ? () => reach.then((prefix) => prepare(prefix)())
         : prepare(reach);
     });
+  }
+
+  /** Whether the backend puts a write after all earlier reads. It does not know of a scan's later pages. */
+  get #keepsOrder(): boolean {
+    return this.backend.keepsOrder && this.#pagedScans === 0;
   }
 
   check(given: Bytes, condition: Condition): Promise<boolean> {
@@ -135,7 +149,7 @@ export class TableOperations {
   }
 
   protected addBlind(write: () => void): void {
-    if (this.backend.keepsOrder && !this.list.hasWrites) write();
+    if (this.#keepsOrder && !this.list.hasWrites) write();
     else this.list.addBlind(write);
   }
 
@@ -150,7 +164,7 @@ export class TableOperations {
 
   #addReplace(replacement: Replacement): void {
     const { list, backend } = this;
-    list.require(list.add(!backend.keepsOrder, () => () => backend.replace(replacement)));
+    list.require(list.add(!this.#keepsOrder, () => () => backend.replace(replacement)));
   }
 
   increment(row: Bytes, amounts: Amounts, options?: IncrementOptions): Promise<never> {
@@ -164,7 +178,7 @@ export class TableOperations {
   /** Adds an increment or an append of these `cells`. `map` converts each new value. */
   #change(given: Mutation, cells: object, map: (value: Uint8Array) => unknown): Promise<never> {
     const { list, backend } = this;
-    return list.add(!backend.keepsOrder, () => {
+    return list.add(!this.#keepsOrder, () => {
       const mutation = this.checkedWrite(given);
       const names = Array.isArray(cells) ? null : Object.keys(cells);
       return () => andThen(backend.change(mutation), (values) => named(names, values.map(map)));
@@ -182,7 +196,7 @@ export class TableOperations {
 
   /** Adds a client's increment or append, and returns the new values in the order of its cells. */
   changeSent(mutation: CallerMutation): Promise<unknown> {
-    return this.list.add(!this.backend.keepsOrder, () => {
+    return this.list.add(!this.#keepsOrder, () => {
       this.#check(mutation);
       this.list.removals++;
       return () => this.backend.change(mutation);
