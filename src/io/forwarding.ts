@@ -1,3 +1,18 @@
+import { types } from 'node:util';
+
+const SELF = Symbol('self');
+
+/** Lets `behindProxy` find this object. */
+export function markSelf(own: object): void {
+  (own as { [SELF]?: object })[SELF] = own;
+}
+
+/** Returns the marked object that a Proxy stands for, unseen by its `get`. Returns any other as it is. */
+export const behindProxy = <T extends object>(given: T): T =>
+  types.isProxy(given)
+    ? ((Reflect.getOwnPropertyDescriptor(given, SELF)?.value as T) ?? given)
+    : given;
+
 /**
  * Returns an object whose properties, methods and class are always those of `current()`. It lets a
  * test's store be replaced under the clients and handles that use it. A property that is set on the

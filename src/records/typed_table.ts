@@ -1,5 +1,5 @@
 /** Tables whose rows are objects: each property has a column and a codec, and its type is inferred. */
-import { shortLived } from '../io/index.ts';
+import { behindProxy, shortLived } from '../io/index.ts';
 import type {
   CheckAndMutateResult,
   GroupTransaction,
@@ -89,7 +89,7 @@ type TableMethods = Methods<
 /** Returns a typed table. */
 export function tableView(raw: Table, records: Records): TableMethods {
   const { schema, indexes } = records;
-  const table = toOwnTable(raw);
+  const table = toOwnTable(indexes === null ? raw : behindProxy(raw));
   if (indexes !== null) requireBackend(table, 'A declared table');
   const writable = (): OwnTable => writableTable(table, records);
   table.backend.noteKey?.(schema.table);
@@ -333,7 +333,7 @@ function writableTable(table: OwnTable, records: Records, hasTtl: boolean = fals
 function transactionView(raw: GroupTransaction, records: Records): Methods<Transaction, WriteName> {
   const { schema, writes, indexes, writeKind: kind } = records;
   const { table } = schema;
-  const operations = operationsOf(raw);
+  const operations = operationsOf(raw) ?? (indexes && operationsOf(behindProxy(raw)));
   const own = operations ?? toOwnTable(raw);
   const writer = writerOf(records);
   const whole = writer === null ? own : expiringTransaction(own, writer);

@@ -1,4 +1,5 @@
 /** The read-only table of a pinned snapshot, on every connection that has pins. */
+import { markSelf } from '../../io/index.ts';
 import { Mistakes } from '../model/index.ts';
 import type { ReadOptions, SnapshotTable } from '../model/index.ts';
 import { checkExplainTarget } from './reads.ts';
@@ -21,6 +22,7 @@ export class PinnedTable implements SnapshotTable {
   readonly #asOf: AsOfPin;
 
   constructor(backend: TableBackend, asOf: AsOfPin) {
+    markSelf(this);
     this.name = backend.name;
     this.#table = BackendTable.over(backend);
     this.#asOf = asOf;

@@ -1,4 +1,5 @@
 /** A table as the work of a transaction sees it, on every kind of connection. */
+import { markSelf } from '../../io/index.ts';
 import { IllegalArgumentException, Mistakes, refuseOptions } from '../model/index.ts';
 import type { Amounts, Bytes, IncrementOptions, TransactTable, Values } from '../model/index.ts';
 import type { OperationList } from './operation_list.ts';
@@ -18,6 +19,7 @@ export class TransactionTable implements TransactTable {
     prefix: PrefixScope | null = null,
     mistakes: Mistakes = Mistakes.IGNORED,
   ) {
+    markSelf(this);
     this.name = backend.name;
     this.#own = new RecordOperations(list, backend, prefix, mistakes);
   }

@@ -2,13 +2,13 @@
  * Queues the writes that need several calls to the store. Writes of one row run in the order in
  * which the program made them, and `close` waits for them as for any other write.
  */
-import { KeyedMutex } from '../../io/index.ts';
+import { KeyedMutex, behindProxy } from '../../io/index.ts';
 
 const QUEUES = new WeakMap<object, KeyedMutex>();
 
 /** Returns the queue of a connection. */
 export function writeQueueOf(db: object): KeyedMutex {
-  return QUEUES.getOrInsertComputed(db, () => new KeyedMutex());
+  return QUEUES.getOrInsertComputed(behindProxy(db), () => new KeyedMutex());
 }
 
 /** Gives another view of a connection the same queue, and returns that view. */

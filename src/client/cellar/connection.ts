@@ -1,4 +1,5 @@
 /** A connection to a Cellar server: the asynchronous methods of the embedded API. */
+import { markSelf } from '../../io/index.ts';
 import {
   ADMIN_CHECKS,
   BackendTable,
@@ -192,6 +193,7 @@ export class ExtensionConnection {
   constructor(invoker: Invoker, serverId: string, original?: ExtensionConnection) {
     this.#transactor = original === undefined ? new RemoteTransactor() : original.#transactor;
     this.#invoker = invoker;
+    markSelf(this);
     setMistakes(this, invoker.session.settings.mistakes);
     this.backups = serverBackups(invoker);
     const admin: Admin = {

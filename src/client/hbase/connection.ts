@@ -1,4 +1,5 @@
 /** A connection over HBase's native protocol alone. */
+import { markSelf } from '../../io/index.ts';
 import {
   ADMIN_CHECKS,
   BackendTable,
@@ -130,6 +131,7 @@ export class HBaseConnection implements ClusterConnection {
   constructor(cluster: Cluster, limits: Limits) {
     this.#cluster = cluster;
     this.#limits = limits;
+    markSelf(this);
     setMistakes(this, cluster.session.settings.mistakes);
     this.admin = checkedView(new HBaseAdmin(cluster, limits), ADMIN_CHECKS, this);
     this.peers = new ReplicationPeers(cluster, limits);
