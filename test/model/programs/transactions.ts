@@ -2,6 +2,7 @@
  * Runs one transaction beside a draft of the model. Its operations take effect in the order of
  * their calls, the commit waits for all of them, and a failure aborts it unless `work` handles it.
  */
+import { outsideWork } from '../../../src/base/calls/index.ts';
 import type { TransactTable, WorkOptions } from '../../../src/index.ts';
 import { Arguments } from './arguments.ts';
 import { makeCall } from './calls.ts';
@@ -212,7 +213,7 @@ class Attempt {
     effects.done.add(step);
     if (step.kind === 'event') {
       effects.isInterrupted ||= ['handOver', 'crash'].includes(step.event.kind);
-      await context.cause(step.event);
+      await outsideWork(() => context.cause(step.event));
       effects.regionStarts &&= await context.regionStarts();
     } else {
       effects.closing = context.leave(context.db.close());
@@ -232,10 +233,12 @@ class Attempt {
     effects.invalidations++;
   }
 
+  /** As another connection of this process would, whose calls are not refused for being beside `tx`. */
   async #incrementOutside(row: string, isNested = false) {
     const { db, table, model, name } = this.#context;
-    if (isNested) await db.transact((tx) => tx.table(name).increment(row, { 'f:n': 1 }));
-    else await table.increment(row, { 'f:n': 1 });
+    if (isNested)
+      await outsideWork(() => db.transact((tx) => tx.table(name).increment(row, { 'f:n': 1 })));
+    else await outsideWork(() => table.increment(row, { 'f:n': 1 }));
     const [, cells] = apply(model.cellsOf(row), {
       kind: 'increment',
       row,

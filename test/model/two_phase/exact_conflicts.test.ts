@@ -1,5 +1,6 @@
 /** A transaction conflicts if and only if one of its rows was written, wherever the cells are now. */
 import { expect, test } from 'vitest';
+import { outsideWork } from '../../../src/base/calls/index.ts';
 import { ConflictTest, rowSetOf } from '../../../src/core/engine/index.ts';
 import { seeded } from '../../../src/io/index.ts';
 import { seeds } from '../../support/rounds.ts';
@@ -42,7 +43,7 @@ test.each(seeds(10))('seed %i', async (seed) => {
         tx.table('t').put(put, VALUES);
         if (tested !== null) return;
         tested = isolation === 'snapshot' ? [put] : [got, ...scanned];
-        for (const row of written) await pick(writes)(row).then(pick(moves));
+        for (const row of written) await outsideWork(() => pick(writes)(row).then(pick(moves)));
       };
       const { attempts } = await db.transact(work, { isolation });
       expect(attempts, `round ${round}`).toBe(written.some((row) => tested.includes(row)) ? 2 : 1);

@@ -1,5 +1,6 @@
 /** A transaction is all or nothing, however its work treats the promises of its operations. */
 import { describe, expect, test } from 'vitest';
+import { outsideWork } from '../../../src/base/calls/index.ts';
 import { WAYS, outcomeOf, reach } from '../../support/ways.ts';
 
 const ONE = { 'f:n': 1n };
@@ -69,27 +70,31 @@ describe.each([...WAYS, 'native'] as const)('%s', (way) => {
     expect((await last).value).toEqual([101n, { 'f:n': 21n }]);
   });
 
-  test('work that invalidates its own transaction does so once', async () => {
-    const table = (await reach(way)).table('t');
-    const outside = {
-      nested: (row) => table.transact(row, (tx) => tx.increment(row, ONE)),
-      increment: (row) => table.increment(row, ONE),
-      caught: (row) => table.increment(row, ONE).catch(ignore),
-      batch: (row) => table.batch([{ increment: row, amounts: ONE }]),
-    };
-    for (const [row, write] of Object.entries(outside)) {
-      let runs = 0;
-      const work = async (tx) => {
-        runs++;
-        await tx.increment(row, { 'f:n': 10 });
-        await write(`${row}/other`);
-        await write(row);
+  // The calls of another connection are not refused for being beside tx, and HBase names no conflicting row.
+  test.skipIf(way === 'native')(
+    'work that invalidates its own transaction does so once',
+    async () => {
+      const table = (await reach(way)).table('t');
+      const outside = {
+        nested: (row) => table.transact(row, (tx) => tx.increment(row, ONE)),
+        increment: (row) => table.increment(row, ONE),
+        caught: (row) => table.increment(row, ONE).catch(ignore),
+        batch: (row) => table.batch([{ increment: row, amounts: ONE }]),
       };
-      await expect(table.transact(row, work)).rejects.toThrow(/writes that row outside/);
-      const rows = await table.getMany([row, `${row}/other`]);
-      expect([runs, ...rows.map((one) => one.int64('f:n'))], row).toEqual([2, 1n, 2n]);
-    }
-  });
+      for (const [row, write] of Object.entries(outside)) {
+        let runs = 0;
+        const work = async (tx) => {
+          runs++;
+          await tx.increment(row, { 'f:n': 10 });
+          await outsideWork(() => write(`${row}/other`));
+          await outsideWork(() => write(row));
+        };
+        await expect(table.transact(row, work)).rejects.toThrow(/writes that row outside/);
+        const rows = await table.getMany([row, `${row}/other`]);
+        expect([runs, ...rows.map((one) => one.int64('f:n'))], row).toEqual([2, 1n, 2n]);
+      }
+    },
+  );
 });
 
 describe.each(WAYS)('%s', (way) => {

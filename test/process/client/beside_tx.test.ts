@@ -111,7 +111,7 @@ describe.each(BACKENDS)('$name', (backend) => {
   const outcome = async (transaction: Promise<unknown>): Promise<string[]> => {
     const refused = await transaction.then(
       () => [],
-      (error) => (error.mistake ? [error.mistake] : Promise.reject(error)),
+      (error) => (error.mistake ? [error.mistake] : Promise.reject(error as Error)),
     );
     return [...refused, ...codes.splice(0).map((code) => `warns ${code}`)];
   };

@@ -1,5 +1,6 @@
 /** One suite for every backend of the portable API. The embedded store is the model for reads. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { outsideWork } from '../../../src/base/calls/index.ts';
 import { BufferedWriter } from '../../../src/client/index.ts';
 import { open } from '../../../src/index.ts';
 import type {
@@ -291,7 +292,7 @@ describe.each(BACKENDS)('$name', (backend) => {
     let runs = 0;
     const { attempts } = await table.transact('b', async (tx) => {
       await tx.get(row, options);
-      if (runs++ === 0) await table.put(row, values);
+      if (runs++ === 0) await outsideWork(() => table.put(row, values));
       tx.put('b0', { 'f:a': name });
     });
     expect([attempts, (await table.get('b0'))?.text('f:a')]).toEqual([2, name]);

@@ -1,6 +1,7 @@
 /** The calls that a transaction makes over a socket, and the start of its work before its begin. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { outsideWork } from '../../../src/base/calls/index.ts';
 import { codecs, connect, declareTable, orderedKey, required } from '../../../src/index.ts';
 import { Operation } from '../../../src/client/rpc/session.ts';
 import { SessionResources } from '../../../src/server/cellar/session_resources.ts';
@@ -117,8 +118,8 @@ describe('work that starts before its begin is answered', () => {
     const table = db.table('t');
     let runs = 0;
     await db.transact(async (tx) => {
-      const outside = table.get('n');
-      if (runs++ === 0) void table.increment('n', { 'f:n': 1 });
+      const outside = outsideWork(() => table.get('n'));
+      if (runs++ === 0) void outsideWork(() => table.increment('n', { 'f:n': 1 }));
       await tx.table('t').get('n');
       tx.table('t').put('n', { 'f:n': (await outside).int64('f:n') + 1n });
     });

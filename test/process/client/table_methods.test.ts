@@ -1,6 +1,6 @@
 /** The methods of a table, as a program handles them, on every backend. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { BufferedWriter, codecs, declareTable, open, typedTable } from '../../../src/index.ts';
+import { codecs, declareTable, open, typedTable } from '../../../src/index.ts';
 import { BACKENDS, dropAll, uniqueName } from '../../support/backends.ts';
 import type { Opened } from '../../support/backends.ts';
 
@@ -92,21 +92,6 @@ describe.each(BACKENDS)('$name', (backend) => {
     });
     expect([value, await users.get('t')]).toEqual([{ n: 'x' }, { n: 'x' }]);
   });
-});
-
-test("Cellar's calls of a wrapper are not beside the tx whose work has caused them", async () => {
-  await using db = await open(undefined, { inMemory: true, strict: true });
-  await db.admin.createTable({ name: 't', families: ['d'] });
-  const wrapper = { ...db.table('t') };
-  const writer = new BufferedWriter(wrapper);
-  await wrapper.put('counted', CELL);
-  await writer.put('earlier', CELL);
-  await db.transact(async (tx) => {
-    await typedTable(wrapper, { 'd:n': codecs.text }).aggregate({ prefix: 'counted' });
-    tx.table('t').put('counted', CELL);
-    await writer.flush();
-  });
-  expect(await wrapper.exists('earlier')).toBe(true);
 });
 
 test('the timed methods of a table with a slow log keep their names', async () => {

@@ -30,7 +30,7 @@ describe.each(BACKENDS.filter(({ isNative }) => !isNative))('$name', (backend) =
   const tried = async (work) => {
     const undone = async (own) =>
       Promise.reject(Object.assign(new Error('undone'), { value: await work(own) }));
-    const valueOf = (error) => error.value ?? Promise.reject(error);
+    const valueOf = (error) => error.value ?? Promise.reject(error as Error);
     const value = await db.transact((tx) => undone(table.within(tx))).catch(valueOf);
     expect(await table.transact(ACME, undone).catch(valueOf)).toEqual(value);
     return value;

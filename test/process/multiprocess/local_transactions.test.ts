@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { outsideWork } from '../../../src/base/calls/index.ts';
 import { codecs, declareTable, openShared, required } from '../../../src/index.ts';
 import type { Result, SharedConnection, SharedOptions } from '../../../src/index.ts';
 import type { WideTransaction, WorkOptions } from '../../../src/index.ts';
@@ -215,7 +216,7 @@ describe('a local transaction gives the results of the holder', () => {
         await held.put('k', { 'f:a': 'new' });
         await holder.admin.flush('t');
         await holder.admin.compact('t', { major: true });
-        await db.table('t').get('warm');
+        await outsideWork(() => db.table('t').get('warm'));
         table.replace('j', { 'f:a': 'replaced' });
         const reads = [table.get('k').then(textOf), table.exists('j'), add(tx, 'k'), add(tx, 'k')];
         const scan = table.scan().then((rows) => rows.map(textOf));
@@ -270,11 +271,11 @@ describe('a local transaction gives the results of the holder', () => {
     }
   });
 
-  test('a write beside tx is refused in the second run', async () => {
+  test('an unfollowed write that invalidates its work is refused in the second run', async () => {
     const { db, held, run } = await pair({}, { ...EAGER, logger: SILENT });
     const failing = run(async (tx) => {
       await add(tx);
-      await db.table('t').increment('n', { 'f:n': 100 });
+      await outsideWork(() => db.table('t').increment('n', { 'f:n': 100 }));
     });
     await expect(failing).rejects.toThrow(/writes that row outside the transaction/);
     expect((await held.get('n'))!.int64('f:n')).toBe(100n);

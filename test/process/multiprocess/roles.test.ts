@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { outsideWork } from '../../../src/base/calls/index.ts';
 import { ConnectionException } from '../../../src/client/errors.ts';
 import { readHolderRecord } from '../../../src/io/index.ts';
 import { dialHolder } from '../../../src/client/index.ts';
@@ -254,7 +255,7 @@ describe.each(['usual', 'local'] as const)('when the holder closes, with %s read
         }
         isFirst = false;
         // The handover must not wait for this work, which waits for the next holder.
-        await db.table('t').get('n');
+        await outsideWork(() => db.table('t').get('n'));
         if (next === 'reads') await tx.table('t').get('n');
         return sums['f:n'];
       });

@@ -1,5 +1,6 @@
 /** Errors and warnings of a declared table name it, and show its keys as the program wrote them. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { outsideWork } from '../../../src/base/calls/index.ts';
 import { codecs, declareTable, mapOf, orderedKey, required } from '../../../src/index.ts';
 import { IllegalArgumentException } from '../../../src/index.ts';
 import { WAYS, reach, reachStore } from '../../support/ways.ts';
@@ -121,19 +122,18 @@ describe.each(['open', 'shared', 'connect', 'native'] as const)('%s', (way) => {
       { table: 'accounts', put: key.encode(locked), values: { 'd:owner': 'x' } },
     ]);
     await locking.prepare();
-    vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-    onTestFinished(() => vi.restoreAllMocks());
     const beside = async (tx) => {
       const { owner } = await tx.get(ANN);
-      await t.put(ANN, { owner: `${owner}x` });
+      await outsideWork(() => t.put(ANN, { owner: `${owner}x` }));
       tx.put(ANN, ONE);
     };
-    const calls = [
-      [() => t.replace(BOB, ONE), '[bob, 7]', 'ahead of the clock'],
-      [() => t.transact({ prefix: ['ann'] }, beside), 'conflicted on row [ann, 1]'],
-    ];
-    // HBase's client retries a locked row until its timeout.
-    if (way !== 'native') calls.push([() => t.update(locked, ONE), '[ann, 2]', 'locked']);
+    const calls = [[() => t.replace(BOB, ONE), '[bob, 7]', 'ahead of the clock']];
+    // HBase's client retries a locked row until its timeout, and is not told which row conflicted.
+    if (way !== 'native')
+      calls.push(
+        [() => t.transact({ prefix: ['ann'] }, beside), 'conflicted on row [ann, 1]'],
+        [() => t.update(locked, ONE), '[ann, 2]', 'locked'],
+      );
     expect(await unreadable(calls)).toEqual([]);
     await locking.rollback();
   });

@@ -1,5 +1,6 @@
 /** The work of repeated reads and of counts, measured in the cells and rows that they touch. */
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { outsideWork } from '../../../../src/base/calls/index.ts';
 import { BlockCursor } from '../../../../src/storage/hfile/index.ts';
 import { RowBlock } from '../../../../src/storage/hfile/rows/row_block.ts';
 import { BaseFilter, open } from '../../../../src/index.ts';
@@ -184,7 +185,7 @@ describe('deleted rows are also passed', () => {
       const work = async (tx) => {
         tx.table('t').put(id(100), JOB);
         expect(keysOf(await tx.table('t').scan({ limit: 3 }))).toEqual(['a', id(100), 'z']);
-        await table.put('zz', JOB);
+        await outsideWork(() => table.put('zz', JOB));
       };
       return { transact: () => db.transact(work) };
     }));
@@ -249,8 +250,10 @@ describe('a dead range does not hide', () => {
       await tx.table('t').scan();
       tx.table('t').put('a', JOB);
       if (++attempts > 1) return;
-      await (kind === 'put' ? table.put(id(50), JOB) : table.delete(id(50), { ts: 1 }));
-      await table.scan().toArray();
+      await outsideWork(() =>
+        kind === 'put' ? table.put(id(50), JOB) : table.delete(id(50), { ts: 1 }),
+      );
+      await outsideWork(() => table.scan().toArray());
     });
     expect(attempts).toBe(2);
   });

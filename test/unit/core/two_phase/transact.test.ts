@@ -95,7 +95,7 @@ describe('transact over the whole store', () => {
       const hopeless = connection.transact(
         async (tx) => {
           await tx.table('t').get('zoe');
-          await connection.table('t').put('zoe', { 'f:n': 5n });
+          await outsideWork(() => connection.table('t').put('zoe', { 'f:n': 5n }));
           tx.table('t').put('zoe', { 'f:n': 6n });
         },
         { attemptsMax: 2 },

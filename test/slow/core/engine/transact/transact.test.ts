@@ -1,5 +1,6 @@
 /** Transactions over the rows of one region. */
 import { describe, expect, test } from 'vitest';
+import { outsideWork } from '../../../../../src/base/calls/index.ts';
 import { openEngine } from '../../../../../src/core/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../../src/core/engine/index.ts';
 import { seeded, simEnv } from '../../../../../src/io/index.ts';
@@ -49,8 +50,8 @@ describe('transact', () => {
         const rows = await tx.scan({ prefix: 'a' });
         expect(rows.map(({ rowText }) => rowText)).toEqual(['a1', 'a2']);
         // Nobody else sees any of it.
-        expect((await table.get('a1'))?.text('f:q')).toBe('old');
-        expect(await table.exists('a2')).toBe(false);
+        expect((await outsideWork(() => table.get('a1')))?.text('f:q')).toBe('old');
+        expect(await outsideWork(() => table.exists('a2'))).toBe(false);
         return 'answer';
       });
       expect([value, attempts]).toEqual(['answer', 1]);
@@ -111,7 +112,7 @@ describe('transact', () => {
         let works = 0;
         const { attempts } = await table.transact('', async (tx) => {
           await read(tx);
-          if (works++ === 0) await meddle();
+          if (works++ === 0) await outsideWork(() => meddle());
           tx.put('a1', { 'f:done': String(works) });
         });
         expect([attempts, works]).toEqual([2, 2]);
@@ -119,7 +120,7 @@ describe('transact', () => {
       // What was not read may change.
       const { attempts } = await table.transact('', async (tx) => {
         await tx.get('a1');
-        await table.put('a0', { 'f:q': '1' });
+        await outsideWork(() => table.put('a0', { 'f:q': '1' }));
         await connection.admin.split('t', 'a2');
         tx.put('a3', { 'f:q': 'in the other daughter' });
         tx.put('a1', { 'f:q': 'end' });
@@ -128,9 +129,9 @@ describe('transact', () => {
       const hopeless = table.transact(
         'a1',
         async (tx) => {
-          await table.increment('a1', { 'f:n': 1 });
+          await outsideWork(() => table.increment('a1', { 'f:n': 1 }));
           await tx.get('a1');
-          await table.increment('a1', { 'f:n': 1 });
+          await outsideWork(() => table.increment('a1', { 'f:n': 1 }));
           tx.put('a1', { 'f:q': 'x' });
         },
         { attemptsMax: 3 },
