@@ -1,5 +1,5 @@
 /** Errors and warnings of a declared table name it, and show its keys as the program wrote them. */
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { outsideWork } from '../../../src/base/calls/index.ts';
 import { codecs, declareTable, mapOf, orderedKey, required } from '../../../src/index.ts';
 import { IllegalArgumentException } from '../../../src/index.ts';
