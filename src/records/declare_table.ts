@@ -77,10 +77,11 @@ export interface TableDeclaration<F, K = Bytes, I = Indexes<F>> {
   readonly versions?: number;
   /**
    * The time after which a value or a record expires, in whole seconds: a text with a unit, such as
-   * `'30d'`, which needs `expiry`. Each later declaration repeats it, changes it, or ends it with
-   * Infinity, the only number that it takes.
+   * `'30d'`, which needs `expiry`. Infinity, the only number that it takes, ends the table's `ttl`.
+   * `'keep'` leaves the TTL and expiry of each family as they are, and gives a new table none. On a
+   * table that has a `ttl`, the option cannot be omitted.
    */
-  readonly ttl?: number | string;
+  readonly ttl?: 'keep' | (string & {}) | number;
   /**
    * With `'value'`, each value expires alone. With `'record'`, a record has one deadline, which `put`
    * and `replace` set, and which `update` and `increment` keep unless they are given a `ttl`. A
@@ -185,13 +186,13 @@ export async function declareTable(
     await db.admin.createTable({ name, ...spec }, { ifNotExists: true });
     // Another program may have created it first, with another declaration.
     const table = await db.admin.describeTable(name);
-    refuseOmittedTtl(table, request);
+    refuseOmittedTtl(table, request, declaration.ttl);
     const hasOwnTypes = table.attributes[TYPES_ATTRIBUTE] === spec.METADATA[TYPES_ATTRIBUTE];
     if (hasOwnTypes && familiesFor(table, types).length === 0) created = table;
   }
   const indexNames = declared.map((index) => index.name);
   const planChange = async (found: TableSchema): Promise<TypesChange> => {
-    refuseOmittedTtl(found, request);
+    refuseOmittedTtl(found, request, declaration.ttl);
     const { table, always } = planPresence(found, schema, request);
     const types = await checkDeclaration(db, table, { family, schema, always, signal });
     signal?.throwIfAborted();

@@ -21,7 +21,10 @@ interface Declared {
   readonly expiry?: unknown;
 }
 
-/** Returns the attributes, and the `ttl` in milliseconds. Throws IllegalArgumentException. */
+/**
+ * Returns the attributes, and the `ttl` in milliseconds, which is undefined if the table's stays.
+ * Throws IllegalArgumentException.
+ */
 export function retentionOf({ name, versions, ttl, expiry }: Declared): {
   retention: Retention;
   ttl: number | undefined;
@@ -34,12 +37,12 @@ export function retentionOf({ name, versions, ttl, expiry }: Declared): {
     if (!isCount(versions)) refuse(`versions must be a positive integer, not ${shown(versions)}`);
     retention.VERSIONS = String(Math.min(versions, VERSIONS_MAX));
   }
-  if (ttl === undefined) return { retention, ttl };
+  if (ttl === undefined || ttl === 'keep') return { retention, ttl: undefined };
   // HBase and Redis count seconds, and JavaScript milliseconds, so a number could be either.
   const ms = typeof ttl === 'string' ? (parseDuration(ttl) ?? NaN) : ttl === Infinity ? ttl : NaN;
   if (!isCount(ms / 1000)) {
     refuse(
-      `ttl must be whole seconds with a unit (s, m for minutes, h, d, w), such as '30d', or Infinity, not ${shown(ttl)}`,
+      `ttl must be whole seconds with a unit (s, m for minutes, h, d, w), such as '30d', or Infinity or 'keep', not ${shown(ttl)}`,
     );
   }
   if (ms < Infinity && expiry === undefined) {
@@ -60,24 +63,19 @@ const isCount = (value: number): boolean =>
  */
 export function refuseOmittedTtl(
   table: TableSchema,
-  { family, maps, ttl }: { family: string; maps: readonly string[]; ttl: number | undefined },
+  { family, maps }: { family: string; maps: readonly string[] },
+  ttl: Declared['ttl'],
 ): void {
   if (ttl !== undefined) return;
   const rule = readExpiryRule(table);
-  const isWhole = rule?.family === family;
-  const ttlOf = (one: string): number => (isWhole ? rule.ttlMs : familyTtlMs(table, one));
+  const ttlOf = (one: string): number =>
+    rule?.family === family ? rule.ttlMs : familyTtlMs(table, one);
   const stored = [family, ...maps].filter((one) => table.families.some(({ name }) => name === one));
   const expiring = stored.filter((one) => ttlOf(one) < Infinity);
   if (expiring.length === 0) return;
-  // A declaration gives all its families one ttl, which must not end any of their values sooner.
-  const longest = Math.max(...stored.map(ttlOf));
-  const keep =
-    longest === Infinity
-      ? 'A declaration has one ttl for its fields and maps'
-      : `To keep it, add ttl: '${formatDuration(longest)}' and expiry: '${isWhole ? 'record' : 'value'}'`;
   const words = [table.name, '--remove-ttl', ...expiring].map(shellWord).join(' ');
   throw new IllegalArgumentException(
-    `Cannot declare table ${table.name}: family ${expiring[0]} has a ttl of ${formatDuration(ttlOf(expiring[0]!))}, which the declaration omits. ${keep}. To end it for every program, add ttl: Infinity. To end it without a change of this program, as in a rollback, first run: cellar alter ${words}`,
+    `Cannot declare table ${table.name}: family ${expiring[0]} has a ttl of ${formatDuration(ttlOf(expiring[0]!))}, which the declaration omits. To leave it as the table has it, add ttl: 'keep'. To end it for every program, add ttl: Infinity. To end it without a change of this program, as in a rollback, first run: cellar alter ${words}`,
   );
 }
 

@@ -39,10 +39,40 @@ describe.each(EXPIRIES)('with expiry %s', (expiry) => {
     const before = await db.admin.describeTable('orders');
     for (const more of [{}, { expiry }, { fields: { added: codecs.int } }]) {
       await expect(declareTable(db, { ...ORDERS, ...more })).rejects.toThrow(
-        `add ttl: '30d' and expiry: '${expiry}'`,
+        /has a ttl of 30d, [^']* add ttl: 'keep'\. [^']*$/,
       );
     }
     expect(await db.admin.describeTable('orders')).toEqual(before);
+  });
+
+  test.each(WAYS)("on %s, 'keep' leaves the ttl that another program has raised", async (way) => {
+    const db = await reach(way);
+    const indexes = { byItem: { on: ['item'] } } as const;
+    for (const ttl of ['7d', '30d']) {
+      await declareTable(db, { ...ORDERS, indexes, ttl, expiry });
+      const before = await db.admin.describeTable('orders');
+      for (const more of [{}, { expiry }, { expiry: 'value' }, { fields: { item: codecs.text } }])
+        await declareTable(db, { ...ORDERS, ttl: 'keep', ...more });
+      expect(await db.admin.describeTable('orders')).toEqual(before);
+    }
+  });
+
+  test("'keep' writes by the table's rule, also to a map and an index that it adds", async () => {
+    const { db, declare, pass } = await start();
+    await declare({ ttl: '10d', expiry });
+    const orders = await declare({
+      ttl: 'keep',
+      fields: { ...ORDERS.fields, tags: mapOf(codecs.text) },
+      indexes: { byItem: { on: ['item'] } },
+    });
+    await orders.put('a', { item: 'tea', tags: { color: 'green' } });
+    pass(9);
+    await orders.update('a', { notes: { phone: '555' } });
+    expect(await orders.index('byItem').count()).toBe(1);
+    pass(2);
+    const rest = expiry === 'record' ? null : { notes: { phone: '555' }, tags: {} };
+    expect(await orders.get('a')).toEqual(rest);
+    expect(await verifyIndex(db, 'orders', 'byItem')).toMatchObject({ missing: 0, stale: 0 });
   });
 
   test('Infinity ends the ttl, and the first version starts again', async () => {
@@ -105,11 +135,28 @@ test("'value' starts on a table whose records expire whole, and keeps that rule"
   expect(await orders.raw.get('a')).toBe(null);
 });
 
-test("the refusal never advises a map's shorter ttl for the whole record", async () => {
+test("'keep' gives a new table no ttl, and no expiry unless it names one", async () => {
   const { db, declare } = await start();
+  await declare({ name: 'plain' });
+  await declare({ ttl: 'keep' });
+  const [plain, kept] = await Promise.all(
+    ['plain', 'orders'].map((name) => db.admin.describeTable(name)),
+  );
+  expect([kept.attributes, kept.families]).toEqual([plain.attributes, plain.families]);
+  const whole = await declare({ ttl: 'keep', expiry: 'record' });
+  await whole.put('a', { item: 'tea' });
+  expect(await whole.deadline('a')).toBe(Infinity);
+});
+
+test("a map's own ttl must not be omitted, and stays with 'keep'", async () => {
+  const { db, declare, pass } = await start();
   await declare();
   await db.admin.alterTable({ name: 'orders', families: [{ name: 'notes', TTL: 60 }] });
   await expect(declare()).rejects.toThrow(
     /family notes has a ttl of 1m(?!.*ttl: '1m').*-ttl notes$/,
   );
+  const orders = await declare({ ttl: 'keep' });
+  await orders.put('a', { item: 'tea', notes: { phone: '555' } });
+  pass(1);
+  expect(await orders.get('a')).toEqual({ item: 'tea', notes: {} });
 });
