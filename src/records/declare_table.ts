@@ -85,7 +85,8 @@ export interface TableDeclaration<F, K = Bytes, I = Indexes<F>> {
   /**
    * With `'value'`, each value expires alone. With `'record'`, a record has one deadline, which `put`
    * and `replace` set, and which `update` and `increment` keep unless they are given a `ttl`. A
-   * table that has had `'record'` keeps that rule.
+   * table that has had `'record'` keeps that rule. With several fields, a write's `ttl` on a required
+   * field or on a `replace` needs one of the two.
    */
   readonly expiry?: 'value' | 'record';
   /** Each index by its name. A saved index that is left out here stays, until `dropIndex`. */
@@ -213,6 +214,7 @@ export async function declareTable(
     isOnHBase: isHBase,
     indexes: new KnownIndexes(db, schema.table, saved, indexNames),
     expiry: rule?.family === family ? rule : null,
+    omitsExpiry: rule === null && expiry === undefined && declaration.ttl !== 'keep',
     needed: neededColumns(described, family),
     policies: new DescribedPolicies(mistakesOf(db).isStrict).keep(name, described),
   });

@@ -32,9 +32,12 @@ const UPDATE_NAMES: ReadonlySet<string> = new Set(['remove', 'ttl', 'durability'
 export class RecordWrites {
   readonly #schema: RecordSchema;
   readonly #expiry: SavedExpiry | null;
+  readonly #needsExpiry: boolean;
 
-  constructor(schema: RecordSchema, expiry: SavedExpiry | null) {
+  /** With `omitsExpiry`, neither the declaration nor its table says how records expire. */
+  constructor(schema: RecordSchema, expiry: SavedExpiry | null, omitsExpiry: boolean) {
     this.#expiry = expiry;
+    this.#needsExpiry = omitsExpiry && schema.fields.size > 1;
     this.#schema = schema;
   }
 
@@ -117,6 +120,12 @@ export class RecordWrites {
     return Object.assign(entries, encoder.encode(singles));
   }
 
+  /** As `options`, for a put, which gives all required fields. */
+  putOptions<O extends MutationOptions | undefined>(given: O): O {
+    if (given?.ttl !== undefined) this.#checkTtlOf(this.#schema.required[0]?.name);
+    return this.options(given);
+  }
+
   /** Returns the options of a put or an increment, so that no overwritten value outlasts its `ttl`. */
   options<O extends MutationOptions | undefined>(given: O): O {
     if (given?.ttl === undefined || this.#expiry !== null) return given;
@@ -128,6 +137,10 @@ export class RecordWrites {
   replaceOptions(options: ReplaceOptions | undefined): ReplaceOptions {
     const schema = this.#schema;
     if ('columns' in Object(options)) this.#partsOf(options!.columns, 'columns', 'replace');
+    if (options?.ttl !== undefined) {
+      if (this.#needsExpiry && options.columns?.length !== 1) throw ttlWithoutExpiry('a replace');
+      this.#checkTtlOf(schema.required[0]?.name);
+    }
     return schema.qualify(
       withOption<ReplaceOptions, 'columns'>(options, 'columns', schema.columns),
     );
@@ -197,7 +210,14 @@ export class RecordWrites {
   #checkExpiry(record: object, options: MutationOptions | undefined): void {
     if (options?.ttl === undefined || this.#expiry !== null) return;
     const required = this.#schema.required.map(({ name }) => name);
+    this.#checkTtlOf(required.find((name) => isGiven(record, name)));
     checkTypedTtl(required, (name) => isGiven(record, name));
+  }
+
+  /** Checks a write with a `ttl`. `required` names one of the required fields that it gives, if any. */
+  #checkTtlOf(required: string | undefined): void {
+    if (this.#needsExpiry && required !== undefined)
+      throw ttlWithoutExpiry(`the required field ${required}`);
   }
 
   /**
@@ -247,6 +267,11 @@ export class RecordWrites {
 }
 
 const isDefined = (value: unknown): boolean => value !== undefined;
+
+const ttlWithoutExpiry = (what: string): Error =>
+  new IllegalArgumentException(
+    `A ttl on ${what} needs the declaration's expiry, because a field that is written later would outlast the record. Add expiry: 'record' to end each record as a whole, which is permanent for the table, or expiry: 'value' to end each value alone, which suits records that are written once`,
+  );
 
 const emptyReplace = (): Error =>
   new IllegalArgumentException(

@@ -24,6 +24,8 @@ interface Declared {
   readonly indexes: KnownIndexes | null;
   /** Null if each value expires alone. */
   readonly expiry: ExpiryRule | null;
+  /** The declaration has neither `expiry` nor `ttl: 'keep'`, and the table has saved no expiry. */
+  readonly omitsExpiry: boolean;
   /** The result of `neededColumns`. */
   readonly needed: readonly string[];
   /** Has the split policy, for a table that does not know its own. */
@@ -51,6 +53,7 @@ const UNDECLARED: Declared = {
   isOnHBase: false,
   indexes: null,
   expiry: null,
+  omitsExpiry: false,
   needed: [],
   policies: null,
 };
@@ -58,7 +61,7 @@ const UNDECLARED: Declared = {
 export function recordsOf(schema: RecordSchema, declared: Declared = UNDECLARED): Records {
   const { needed } = declared;
   const reads = new RecordReads(schema);
-  const writes = new RecordWrites(schema, declared.expiry);
+  const writes = new RecordWrites(schema, declared.expiry, declared.omitsExpiry);
   const column = needed.find((one) => !schema.columns.includes(one));
   const omitted = column?.slice(column.indexOf(':') + 1) ?? null;
   const presence = omitted === null ? schema.presence : new RecordPresence(needed, needed);
