@@ -1,6 +1,6 @@
 /**
- * The renewal of a session with `expiry: 'record'`, beside a `replace` with a ttl in a table without
- * that option, and beside SQLite's `UPDATE` of a row with an indexed deadline. They take turns, and a cost is the median of the turns' ratios.
+ * The renewal of a session with `expiry: 'record'`, beside a `replace` with a ttl in a table with
+ * `expiry: 'value'`, and beside SQLite's `UPDATE` of a row with an indexed deadline. They take turns, and a cost is the median of the turns' ratios.
  *
  *     npm run bench -- sessions [--renewals 100000] [--sessions 1] [--way open|connect] [--durability WORD] [--dir FOLDER]
  */
@@ -68,7 +68,7 @@ function prepareSqlite(file: string): (key: string) => Promise<unknown> {
 async function compareRenewals(db: PortableConnection): Promise<void> {
   const inSqlite = hasPeer('better-sqlite3') ? prepareSqlite(`${folder}/sqlite`) : null;
   const whole = await declareTable(db, declaration);
-  const plain = await declareTable(db, { name: 'plain', fields });
+  const plain = await declareTable(db, { name: 'plain', fields, expiry: 'value' });
   for (let i = 0; i < SESSIONS; i++)
     await Promise.all([whole, plain].map((table) => table.put(`s${i}`, session, HOUR)));
   const turns = Math.ceil(RENEWALS / CALLS);

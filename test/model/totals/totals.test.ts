@@ -134,7 +134,12 @@ describe.each(BACKENDS)('$name', ({ name: backend, open, isNative }) => {
     const steering = steer(random.fork());
     // HBase's protocol gives a table on Cellar no index.
     const hasIndexes = backend !== 'Cellar server, native';
-    const declaration = { name, ...DECLARATION, ...(!hasIndexes && { indexes: {} }) };
+    const declaration = {
+      name,
+      ...DECLARATION,
+      expiry: 'value',
+      ...(!hasIndexes && { indexes: {} }),
+    };
     const events = new Events(await declareTable(db, declaration), random);
     const { table } = events;
     const compare = async (state: string): Promise<void> => {

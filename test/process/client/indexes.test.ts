@@ -83,7 +83,7 @@ describe.each(backends)('$name', TIMEOUT, ({ open, isNative }) => {
       values: { owner: 'zoe', n },
     }));
     await plain.batch(puts, { throwOnError: true });
-    const table = await declareTable(db, { name, fields, indexes });
+    const table = await declareTable(db, { name, fields, indexes, expiry: 'value' });
     const byOwner = table.index('byOwner');
     expect(await byOwner.count({ prefix: ['zoe'], start: ['zoe', 99] })).toBe(100);
     await Promise.all([

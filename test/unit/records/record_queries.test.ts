@@ -69,7 +69,7 @@ test.each([
   [(t) => t.increment('r', { metrics: { cpu: 1 } }), 'codecs.long'],
 ])('%s is refused, and changes nothing', async (call, message) => {
   await using db = await open();
-  const table = await declareTable(db, { name: 't', fields });
+  const table = await declareTable(db, { name: 't', fields, expiry: 'value' });
   await table.put('r', ADA);
   const before = await table.get('r');
   await expect(call(table)).rejects.toMatchObject({
@@ -116,7 +116,11 @@ test('a repeated declaration alters nothing, and records share no default', asyn
 test('get, scan and count skip a record whose required field has expired', async () => {
   await using db = await open();
   const table = await declareTable(db, { name: 't', fields });
-  await table.put('a', ADA, { ts: Date.now() - 5000, ttl: 1000 });
+  await table.raw.put(
+    'a',
+    { 'd:owner': 'ada', 'd:name': 'A' },
+    { ts: Date.now() - 5000, ttl: 1000 },
+  );
   await table.raw.put('a', { 'd:name': 'renamed meanwhile' });
   for (const row of ['b', 'c']) await table.put(row, ADA);
   expect(await table.get('a')).toBe(null);

@@ -24,7 +24,9 @@ async function store(target = { expiry: 'record', ttl: '600m' }) {
     return await work(await declareTable(db, { name, fields, ...declared[name] }));
   };
   await on('t', target, () => {});
-  await on('source', {}, (table) => table.put('older', RECORD, { ttl: 20 * MINUTE }));
+  await on('source', { expiry: 'value' }, (table) =>
+    table.put('older', RECORD, { ttl: 20 * MINUTE }),
+  );
   await on('source', { expiry: 'record' }, async (table) => {
     await table.put('short', RECORD, { ttl: MINUTE });
     await table.put('long', RECORD, { ttl: 30 * MINUTE });
