@@ -1,5 +1,5 @@
 /**
- * A store for Keyv 5. Cellar removes each entry when its `ttl` ends.
+ * A store for Keyv. Cellar removes each entry when it expires.
  *
  *     const table = await declareKeyvTable(await openShared('app.db'));
  *     const cache = new Keyv({ store: new KeyvStore(table), namespace: 'users' });
@@ -12,7 +12,8 @@ export const declareKeyvTable = (db, name = 'keyv') =>
 
 /** Each Keyv needs a store of its own, because it sets `namespace`. Stores may share a table. */
 export class KeyvStore extends EventEmitter {
-  opts = {};
+  /** Keyv then passes each entry's deadline, and leaves the namespace to the store. */
+  capabilities = { expires: true };
   namespace;
   #table;
 
@@ -21,26 +22,48 @@ export class KeyvStore extends EventEmitter {
     this.#table = table;
   }
 
-  async get(key) {
-    return (await this.#table.get(key))?.value;
+  #rowOf(key) {
+    return this.namespace ? `${this.namespace}::${key}` : key;
   }
 
-  async set(key, value, ttl) {
-    await this.#table.put(key, { value }, ttl ? { ttl: Math.max(1, Math.ceil(ttl)) } : {});
+  async get(key) {
+    return (await this.#table.get(this.#rowOf(key)))?.value;
+  }
+
+  async has(key) {
+    return this.#table.exists(this.#rowOf(key));
+  }
+
+  async set(key, value, expires) {
+    const ttl = expires === undefined ? undefined : Math.ceil(expires - Date.now());
+    if (ttl <= 0) await this.#table.delete(this.#rowOf(key));
+    else await this.#table.put(this.#rowOf(key), { value }, { ttl });
+    return true;
   }
 
   async delete(key) {
-    const { value: existed } = await this.#table.transact(key, async (tx) => {
-      const exists = await tx.exists(key);
-      if (exists) tx.delete(key);
+    const row = this.#rowOf(key);
+    const { value: existed } = await this.#table.transact(row, async (tx) => {
+      const exists = await tx.exists(row);
+      if (exists) tx.delete(row);
       return exists;
     });
     return existed;
   }
 
   async clear() {
-    await this.#table.deleteRange(
-      this.namespace ? { prefix: `${this.namespace}:` } : { all: true },
-    );
+    await this.#table.deleteRange(this.namespace ? { prefix: this.#rowOf('') } : { all: true });
   }
+
+  async *iterator() {
+    const prefix = this.#rowOf('');
+    for await (const { row, values } of this.#table.scan(prefix ? { prefix } : {}))
+      yield [row.slice(prefix.length), values.value];
+  }
+
+  getMany = (keys) => Promise.all(keys.map((key) => this.get(key)));
+  hasMany = (keys) => Promise.all(keys.map((key) => this.has(key)));
+  setMany = (entries) =>
+    Promise.all(entries.map((one) => this.set(one.key, one.value, one.expires)));
+  deleteMany = (keys) => Promise.all(keys.map((key) => this.delete(key)));
 }

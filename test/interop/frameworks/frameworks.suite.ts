@@ -15,7 +15,7 @@ const FRAMEWORKS = {
   express: '5.3.0',
   'express-session': '1.19.0',
   jest: '30.5.2',
-  keyv: '5.6.0',
+  keyv: '6.3.0',
   next: '16.5.3',
   react: '19.3.1',
   'react-dom': '19.3.1',
@@ -49,7 +49,9 @@ beforeAll(async () => {
   const pack = ['pack', '--ignore-scripts', '--json', '--pack-destination', app];
   const [{ filename }] = JSON.parse((await run('npm', pack, ROOT)).stdout);
   const dependencies = { ...FRAMEWORKS, cellardb: `file:${filename}` };
-  write('package.json', JSON.stringify({ private: true, dependencies }));
+  // The latest release of Keyv's test suite still names Keyv 5 as its peer.
+  const overrides = { keyv: '$keyv' };
+  write('package.json', JSON.stringify({ private: true, dependencies, overrides }));
   await run('npm', ['install', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund']);
 });
 
@@ -260,7 +262,7 @@ test("the example for Keyv passes Keyv's test suite", async () => {
   write('keyv_store.mjs', textOf('examples/keyv_store.mjs'));
   write(
     'keyv.test.mjs',
-    `import keyvTestSuite from '@keyv/test-suite';
+    `import keyvTestSuite, { keyvIteratorTests } from '@keyv/test-suite';
     import { open } from 'cellardb';
     import Keyv from 'keyv';
     import * as test from 'vitest';
@@ -268,13 +270,24 @@ test("the example for Keyv passes Keyv's test suite", async () => {
     const db = await open('keyv', { strict: true });
     const table = await declareKeyvTable(db);
     test.afterAll(() => db.close());
-    keyvTestSuite(test, Keyv, () => new KeyvStore(table));
+    // The suite sets Keyv 5's opts, and expects one result of deleteMany, where Keyv 6 has one for each key.
+    const store = () => Object.assign(new KeyvStore(table), { opts: {} });
+    const outdated = '.deleteMany([keys]) with nonexistent keys resolves to false';
+    const it = (name, body) => (name === outdated ? test.it.fails : test.it)(name, body);
+    for (const suite of [keyvTestSuite, keyvIteratorTests]) suite({ ...test, it }, Keyv, store);
+    test.it('deleteMany reports each key, and clear leaves a longer namespace', async () => {
+      const [short, long] = ['n', 'n:m'].map((namespace) => new Keyv({ store: store(), namespace }));
+      for (const keyv of [short, long]) await keyv.setMany([{ key: 'a', value: 1 }, { key: 'b', value: 2 }]);
+      test.expect(await short.deleteMany(['a', 'c'])).toEqual([true, false]);
+      await short.clear();
+      test.expect([await short.hasMany(['b']), await long.get('b')]).toEqual([[false], 2]);
+    });
     test.it('the table knows the deadline, and a store without a namespace clears it', async () => {
       const keyv = new Keyv({ store: new KeyvStore(table), namespace: 'n' });
       await keyv.set('a', 1, 60_000);
-      test.expect(await table.deadline('n:a')).toBeCloseTo(Date.now() + 60_000, -4);
+      test.expect(await table.deadline('n::a')).toBeCloseTo(Date.now() + 60_000, -4);
       await keyv.set('a', 1);
-      test.expect(await table.deadline('n:a')).toBe(Infinity);
+      test.expect(await table.deadline('n::a')).toBe(Infinity);
       await new KeyvStore(table).clear();
       test.expect(await table.count()).toBe(0);
     });`,
