@@ -19,7 +19,7 @@ import type { TableSchema, ValueType } from '../base/model/index.ts';
 import { CONNECTION_LOGGERS } from '../base/calls/slow_log.ts';
 import { RecordReads } from './record_reads.ts';
 import { savedNameOf, type Field, type RecordSchema } from './record_schema.ts';
-import { findLack } from './required_checks.ts';
+import { findLack, planLateFields, type PresenceRequest } from './required_checks.ts';
 import { ownTable } from './own_table.ts';
 
 /** The rows, and the keys of each map, that must decode before an existing table gets new types. */
@@ -27,11 +27,7 @@ const SAMPLE_SIZE = 100;
 
 type Reader = Pick<PortableTable, 'name' | 'scan'>;
 
-interface CheckedDeclaration {
-  readonly family: string;
-  readonly schema: RecordSchema;
-  /** The result of `alwaysRequired` once the declaration is saved. */
-  readonly always: readonly string[];
+interface CheckedDeclaration extends PresenceRequest {
   readonly signal: AbortSignal | undefined;
 }
 
@@ -39,14 +35,14 @@ const refusal = (table: string, reason: string, cause?: unknown): Error =>
   new IllegalArgumentException(`Cannot declare table ${table}: ${reason}`, cause ? { cause } : {});
 
 /**
- * Returns the types to save, without the codecs that are saved already. Throws
- * IllegalArgumentException and NoSuchColumnFamilyException as `declareTable` does.
+ * Returns the types to save, without the codecs that are saved already, and the family's late fields.
+ * Throws IllegalArgumentException and NoSuchColumnFamilyException as `declareTable` does.
  */
 export async function checkDeclaration(
   db: PortableConnection,
   described: TableSchema,
   declaration: CheckedDeclaration,
-): Promise<RecordTypes> {
+): Promise<{ types: RecordTypes; late: string[] }> {
   const { family, schema, signal } = declaration;
   const source = ownTable(db, described.name);
   const table: Reader = {
@@ -81,7 +77,10 @@ export async function checkDeclaration(
   const names = new Set(added.map(savedNameOf));
   const onlyAdded = (all: RecordTypes['fields']): RecordTypes['fields'] =>
     new Map([...all].filter(([name]) => names.has(name)));
-  return { ...types, fields: onlyAdded(types.fields), maps: onlyAdded(types.maps) };
+  return {
+    types: { ...types, fields: onlyAdded(types.fields), maps: onlyAdded(types.maps) },
+    late: await planLateFields(table, described, declaration, { families: own, lack }),
+  };
 }
 
 function checkFamily({ name, families }: TableSchema, family: string): void {

@@ -53,6 +53,7 @@ import {
 } from './indexes/index_admin.ts';
 import { parseIndexes, refuseUnique, withIndexes } from './indexes/index_declaration.ts';
 import { KnownIndexes } from './indexes/known_indexes.ts';
+import { lateAttribute } from './late_fields.ts';
 import { alwaysRequired, neededColumns } from './record_presence.ts';
 import { RecordSchema } from './record_schema.ts';
 import { watchRecords } from './record_watch.ts';
@@ -192,13 +193,17 @@ export async function declareTable(
     if (hasOwnTypes && familiesFor(table, types).length === 0) created = table;
   }
   const indexNames = declared.map((index) => index.name);
+  // Not read from the table afterwards, where an older version's start may have ended them meanwhile.
+  let late: string[] = [];
   const planChange = async (found: TableSchema): Promise<TypesChange> => {
     refuseOmittedTtl(found, request, declaration.ttl);
     const { table, always } = planPresence(found, schema, request);
-    const types = await checkDeclaration(db, table, { family, schema, always, signal });
+    const checked = await checkDeclaration(db, table, { family, schema, always, expiry, signal });
+    late = checked.late;
     signal?.throwIfAborted();
-    const change = plan(table, { ...types, expiry: await planExpiry(db, table, request) });
-    return planIndexes(db, table, change, declared);
+    const change = plan(table, { ...checked.types, expiry: await planExpiry(db, table, request) });
+    const METADATA = { ...change.METADATA, ...lateAttribute(table, family, late) };
+    return planIndexes(db, table, { ...change, METADATA }, declared);
   };
   let saved =
     created === null
@@ -210,12 +215,13 @@ export async function declareTable(
     saved = readIndexes(await db.admin.describeTable(name));
   const rule = readExpiryRule(described);
   const always = alwaysRequired(described, family);
-  const records = recordsOf(new RecordSchema(name, fields, key, family, always), {
+  const records = recordsOf(new RecordSchema(name, fields, key, family, { always, late }), {
     isOnHBase: isHBase,
     indexes: new KnownIndexes(db, schema.table, saved, indexNames),
     expiry: rule?.family === family ? rule : null,
     omitsExpiry: rule === null && expiry === undefined && declaration.ttl !== 'keep',
     needed: neededColumns(described, family),
+    late,
     policies: new DescribedPolicies(mistakesOf(db).isStrict).keep(name, described),
   });
   return declaredView(db, name, records);

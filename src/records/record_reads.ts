@@ -71,6 +71,8 @@ export class RecordReads {
   readonly #schema: RecordSchema;
   /** The required fields that a record may lack. */
   readonly #late: readonly Field[];
+  /** Null if every result may be decoded. */
+  readonly #keeps: Keeps | null;
   readonly #decodeAll: Decode;
   readonly #all: ReadPlan;
 
@@ -88,7 +90,9 @@ export class RecordReads {
       }
       return maps.length === 0 ? record : addMaps(record, mapParts, table, result);
     });
-    const decoder = this.#decoder(this.#decodeAll, [], presence.keeps);
+    // A filter may find a row that has no field at all, which must not count as an incomplete record.
+    this.#keeps = presence.keeps ?? (late.length > 0 ? presence.isRecord : null);
+    const decoder = this.#decoder(this.#decodeAll, [], this.#keeps);
     this.#all = { options: { columns }, decoder };
   }
 
@@ -143,7 +147,7 @@ export class RecordReads {
     const used = [...(parts ?? []), ...tests.map(({ part }) => part)];
     // If no column is sure to be present, read all declared ones: any of them makes the row a
     // record.
-    const isFound = schema.required.length > 0 || tests.some(({ ifAbsent }) => !ifAbsent);
+    const isFound = schema.marks.length > 0 || tests.some(({ ifAbsent }) => !ifAbsent);
     const isNarrow = parts !== null && isFound;
     if (parts !== null && !isFound && given.filter === undefined && use !== 'none')
       filters.push(...this.#mapFilters(used));
@@ -154,7 +158,7 @@ export class RecordReads {
     const decode = parts === null ? this.#decodeAll : this.#decodeSome(parts, true);
     return {
       options: withFilters({ ...given, columns }, filters),
-      decoder: this.#decoder(decode, tests, isFiltered ? null : schema.presence.keeps),
+      decoder: this.#decoder(decode, tests, isFiltered ? null : this.#keeps),
     };
   }
 

@@ -79,14 +79,14 @@ export class RecordSchema {
 
   /**
    * With `family`, the properties are its qualifiers. Otherwise they are `family:qualifier`. `always`
-   * is the result of `alwaysRequired`.
+   * and `late` are the results of `alwaysRequired` and `lateFields`.
    */
   constructor(
     table: string,
     declared: Fields,
     key: OrderedKey<unknown> | undefined,
     family?: string,
-    always: readonly string[] = [],
+    { always = [], late = [] }: { always?: readonly string[]; late?: readonly string[] } = {},
   ) {
     const prefix = (this.#prefix = family === undefined ? '' : `${family}:`);
     requireObject(declared, 'The columns of a typed table');
@@ -108,7 +108,8 @@ export class RecordSchema {
     this.columns =
       this.maps.length === 0 ? this.codec.names : prepareColumns(all.map(({ column }) => column));
     this.alwaysRequired = this.required.filter((field) => always.includes(savedNameOf(field)));
-    this.marks = this.alwaysRequired.length > 0 ? this.alwaysRequired : this.required;
+    const early = this.required.filter((field) => !late.includes(savedNameOf(field)));
+    this.marks = this.alwaysRequired.length > 0 ? this.alwaysRequired : early;
     const needed = this.marks.map(({ column }) => column);
     this.presence = new RecordPresence(needed, this.columns);
   }

@@ -11,7 +11,7 @@ import { shownRecord } from '../base/model/shown_keys.ts';
 import { ownRow } from '../base/mutation/index.ts';
 import type { ExpiryRule } from './expiry/expiry_rule.ts';
 import type { KnownIndexes } from './indexes/known_indexes.ts';
-import { RecordPresence } from './record_presence.ts';
+import { RecordPresence, columnOfSavedName } from './record_presence.ts';
 import { RecordReads } from './record_reads.ts';
 import type { RecordSchema } from './record_schema.ts';
 import { RecordWrites } from './record_writes.ts';
@@ -28,6 +28,8 @@ interface Declared {
   readonly omitsExpiry: boolean;
   /** The result of `neededColumns`. */
   readonly needed: readonly string[];
+  /** The result of `lateFields`. */
+  readonly late: readonly string[];
   /** Has the split policy, for a table that does not know its own. */
   readonly policies: DescribedPolicies | null;
 }
@@ -55,16 +57,19 @@ const UNDECLARED: Declared = {
   expiry: null,
   omitsExpiry: false,
   needed: [],
+  late: [],
   policies: null,
 };
 
 export function recordsOf(schema: RecordSchema, declared: Declared = UNDECLARED): Records {
-  const { needed } = declared;
+  const { needed, late } = declared;
   const reads = new RecordReads(schema);
   const writes = new RecordWrites(schema, declared.expiry, declared.omitsExpiry);
   const column = needed.find((one) => !schema.columns.includes(one));
   const omitted = column?.slice(column.indexOf(':') + 1) ?? null;
-  const presence = omitted === null ? schema.presence : new RecordPresence(needed, needed);
+  const marks = needed.filter((one) => !late.map(columnOfSavedName).includes(one));
+  const columns = marks.length > 0 ? marks : [...new Set([...needed, ...schema.columns])];
+  const presence = omitted === null ? schema.presence : new RecordPresence(marks, columns);
   const refusal = (row: Bytes): Error =>
     new RecordNotFoundException(
       `Cannot change record ${shownRecord(schema.table, toRow(row))}: it does not exist. ${remedyFor(omitted)}`,
@@ -87,7 +92,7 @@ export function recordsOf(schema: RecordSchema, declared: Declared = UNDECLARED)
     omitted,
     presence,
     writeKind: omitted === null ? kind : kind && { ...kind, test: presence.test },
-    guardsIncrement: presence.required.length > 0,
+    guardsIncrement: omitted !== null || schema.required.length > 0,
     notFound(row) {
       const key = typeof row === 'string' ? row : Buffer.from(toArgumentBytes(row, 'Row'));
       return () => refusal(key);

@@ -36,7 +36,7 @@ export interface Shape {
   readonly required: string[];
   /** The required fields that make a row a record. A read of any other throws if it is missing. */
   marks: string[];
-  /** Set if it leaves out one of these fields, without which a row is no record. */
+  /** Set if it leaves out `zip`, and so creates no record. A row without these fields is none. */
   needs?: string[];
 }
 

@@ -87,7 +87,11 @@ export class Model {
     const isPut = kind === 'put' || kind === 'replace';
     const needsRecord = kind === 'update' || (kind === 'increment' && shape.required.length > 0);
     if (shape.needs !== undefined) {
-      const lacks = shape.needs.some((one) => this.rows.get(row)?.values[one] === undefined);
+      const lacks = !this.isRecord(row, {
+        ...shape,
+        columns: ['zip', ...shape.columns],
+        marks: shape.needs,
+      });
       if (lacks && kind !== 'delete' && kind !== 'remove') return false;
     } else if (needsRecord && !this.isRecord(row, shape)) return false;
     const stored: Row = (kind !== 'delete' && this.rows.get(row)) || { values: {}, earlier: {} };

@@ -165,8 +165,14 @@ export const INDEX_MUTANTS = [
   {
     name: 'indexes: a field that was required later hides its record',
     file: 'src/records/record_schema.ts',
-    from: 'this.alwaysRequired.length > 0 ? this.alwaysRequired : this.required',
+    from: 'this.alwaysRequired.length > 0 ? this.alwaysRequired : early',
     to: 'this.required',
+  },
+  {
+    name: 'indexes: the only required field hides the record of an older version',
+    file: 'src/records/required_checks.ts',
+    from: 'if (!mayLack) late.push',
+    to: 'if (false) late.push',
   },
   {
     name: 'indexes: a record is returned without its required field',

@@ -69,14 +69,17 @@ export class Program {
   #hadTtl = false;
   /** Under a frozen clock, no read of a table with a ttl is local. */
   readonly #usesTtls: boolean;
+  /** Nothing expires, no declaration has an `expiry`, and no field but `zip` is required. */
+  readonly #isPlain: boolean;
 
   constructor(seed: number, setting) {
     const r = (this.r = new Choices(seed));
     this.name = `t${seed}`;
     this.setting = setting;
-    this.#usesTtls = setting.way !== 'localReads' || seed % 2 === 0;
+    this.#isPlain = seed % 8 === 5 && setting.expiry === undefined;
+    this.#usesTtls = !this.#isPlain && (setting.way !== 'localReads' || seed % 2 === 0);
     const [expiry, versions] = [r.pick('value', 'value', 'record'), r.pick(1, 3)];
-    this.model.isWhole = (setting.expiry ?? expiry) === 'record';
+    this.model.isWhole = !this.#isPlain && (setting.expiry ?? expiry) === 'record';
     const isLasting = (this.hasLastingOlder = r.oneIn(2));
     // Beside such a version, the table begins as one in which `zip` can hide no record.
     this.model.ttl =
@@ -84,6 +87,7 @@ export class Program {
     if (!this.model.isWhole) this.model.versions = versions;
     this.#options = this.model.isWhole ? { expiry: 'record' } : { versions };
     this.#required = r.pick(['a'], ['note', 'b'], ...(isLasting ? [] : [[], [], []]));
+    if (this.#isPlain) this.#required = [];
     this.#hasMaps = !r.oneIn(3);
     this.versions = isLasting ? [r.pick(2, 3, 3, 3), 1] : [r.pick(1, 1, 2, 3), r.pick(1, 1, 3)];
     this.indexes = Object.keys(INDEXES).filter(() => r.oneIn(2));
@@ -120,7 +124,7 @@ export class Program {
       fields: declaredFields(library, shape),
       indexes: Object.fromEntries(indexes.map((name) => [name, INDEXES[name]])),
       ttl: this.model.ttl === Infinity ? Infinity : `${this.model.ttl}ms`,
-      expiry: 'value',
+      ...(!this.#isPlain && { expiry: 'value' }),
       ...(process === 0 && this.#options),
       ...more,
     };
@@ -146,6 +150,10 @@ export class Program {
     this.#isZipLate = isLate;
     if (isLate) shape.marks = marks;
     else if (version === 1 && this.#isZipRequired) shape.needs = [...this.#required, 'zip'];
+    if (!this.#isPlain || always.length > 0) return;
+    // `zip` is a late field, which hides no record.
+    shape.marks = [];
+    shape.needs &&= [];
   }
 
   get #valuesExpire() {

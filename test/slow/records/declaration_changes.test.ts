@@ -15,9 +15,9 @@ async function start() {
   const db = await machine.open();
   onTestFinished(() => db.close());
   const declare = (fields, more = {}) => declareTable(db, { name: 't', fields, ...more });
-  async function leaveValueBehind(table) {
-    await table.put('expired', { plan: 'free' }, { ttl: 5000 });
-    await table.update('expired', { note: 'stays' });
+  async function leaveValueBehind({ raw }) {
+    await raw.put('expired', { 'd:plan': 'free' }, { ttl: 5000 });
+    await raw.put('expired', { 'd:note': 'stays' });
     machine.clock.advance(10_000);
   }
   /** After this, `plan` is required, but the table has not always required it. */
@@ -61,7 +61,7 @@ test.each(CREATIONS)(
 
 test.each([
   ['the table', { ttl: '3h', expiry: 'value' }, undefined],
-  ['the writes', {}, { ttl: '3h' }],
+  ['the writes', { expiry: 'value' }, { ttl: '3h' }],
 ])(
   'a leftover that is older than history fails no start, with a ttl of %s',
   async (_, more, options) => {
@@ -89,7 +89,7 @@ test.each([false, true])(
   async (hasTool) => {
     using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const { db, declare, declareLate, leaveValueBehind } = await start();
-    const table = await declareLate();
+    const table = await declareLate({ expiry: 'value' });
     await table.put('lasting', { plan: 'free' });
     await (await declare({ note: text })).put('lasting', { note: 'n' });
     if (hasTool) await openToolTable(db, 't', await db.admin.describeTable('t'), 'cells');

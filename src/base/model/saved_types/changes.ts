@@ -4,7 +4,13 @@ import { DATE_VERSION, EXPIRY_VERSION, INDEX_VERSION, MEMBERS_BY_NAME } from './
 import { TYPES_ATTRIBUTE, familyOfName, hasLaterTypes, isJsonObject } from './attribute.ts';
 import { isNameOf, mapsOfFamily, mergeEntries, parseTypes } from './attribute.ts';
 import { readIndexMember, readSavedTypes, shownTypeOf } from './attribute.ts';
-import type { RecordTypes, SavedExpiry, StoredTypes, TypesHolder } from './attribute.ts';
+import type {
+  RecordTypes,
+  SavedExpiry,
+  SavedTypes,
+  StoredTypes,
+  TypesHolder,
+} from './attribute.ts';
 import { alwaysMember, requiredMembers } from './required_fields.ts';
 import type { ValueType } from './values.ts';
 
@@ -74,12 +80,15 @@ function declaredText(table: TypesHolder, old: StoredTypes, record: RecordTypes)
   // The first start after an upgrade must not need the right to alter the table.
   const isSame = [...required].every(([name, is]) => is === saved.required.has(name));
   if (isSame && text === table.attributes[TYPES_ATTRIBUTE]) return text;
-  const isNewFamily = (family: string): boolean =>
-    !saved.isDeclared ||
-    (![...saved.fields.keys()].some((name) => familyOfName(name) === family) &&
-      mapsOfFamily(saved, family).length === 0);
+  const isNewFamily = (family: string): boolean => isUndeclared(saved, family);
   return JSON.stringify({ ...stored, always: alwaysMember(table, required, isNewFamily) });
 }
+
+/** Returns whether no declaration has had this family yet. */
+export const isUndeclared = (saved: SavedTypes, family: string): boolean =>
+  !saved.isDeclared ||
+  (![...saved.fields.keys()].some((name) => familyOfName(name) === family) &&
+    mapsOfFamily(saved, family).length === 0);
 
 /** Returns the text of readable types with these stored indexes in place of their own. */
 export function withIndexMember(text: string, indexes: Readonly<Record<string, unknown>>): string {
