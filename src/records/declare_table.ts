@@ -155,11 +155,8 @@ export async function declareTable(
   surplus?: unknown,
 ): Promise<unknown> {
   checkArguments(db, declaration, surplus);
-  const { name, key, fields, family = 'd', versions, expiry } = declaration;
-  checkFamilyName(family);
-  checkFieldNames(fields, name);
-  const schema = new RecordSchema(name, fields, key, family);
-  checkMapNames(schema, name, family);
+  const { name, key, fields, family = 'd', versions, ttl: givenTtl, expiry } = declaration;
+  const schema = checkedSchema(declaration, family);
   const { retention, ttl } = retentionOf(declaration);
   const isHBase = isOnHBase(db);
   const declared = parseIndexes(name, schema, declaration.indexes);
@@ -170,11 +167,9 @@ export async function declareTable(
   if (declared.length > 0) requireIndexSupport(db, name);
   const maps = schema.maps.map(({ column }) => column);
   const request = { name, family, maps, expiry, ttl, versions };
-  const familiesFor = (table: TableSchema, types: RecordTypes): Required<TypesChange>['families'] =>
-    familyChanges(table, [family, ...maps], retention, types.expiry !== null);
   const plan = (table: TableSchema, types: RecordTypes): Required<TypesChange> => ({
     METADATA: attributesFor(table, { family, maps, isHBase }, types),
-    families: familiesFor(table, types),
+    families: familyChanges(table, [family, ...maps], retention, types.expiry !== null),
   });
   let created: TableSchema | null = null;
   if (!(await isReady(db, name))) {
@@ -188,15 +183,15 @@ export async function declareTable(
     await db.admin.createTable({ name, ...spec }, { ifNotExists: true });
     // Another program may have created it first, with another declaration.
     const table = await db.admin.describeTable(name);
-    refuseOmittedTtl(table, request, declaration.ttl);
+    refuseOmittedTtl(table, request, givenTtl);
     const hasOwnTypes = table.attributes[TYPES_ATTRIBUTE] === spec.METADATA[TYPES_ATTRIBUTE];
-    if (hasOwnTypes && familiesFor(table, types).length === 0) created = table;
+    if (hasOwnTypes && plan(table, types).families.length === 0) created = table;
   }
   const indexNames = declared.map((index) => index.name);
   // Not read from the table afterwards, where an older version's start may have ended them meanwhile.
   let late: string[] = [];
   const planChange = async (found: TableSchema): Promise<TypesChange> => {
-    refuseOmittedTtl(found, request, declaration.ttl);
+    refuseOmittedTtl(found, request, givenTtl);
     const { table, always } = planPresence(found, schema, request);
     const checked = await checkDeclaration(db, table, { family, schema, always, expiry, signal });
     late = checked.late;
@@ -219,7 +214,7 @@ export async function declareTable(
     isOnHBase: isHBase,
     indexes: new KnownIndexes(db, schema.table, saved, indexNames),
     expiry: rule?.family === family ? rule : null,
-    omitsExpiry: rule === null && expiry === undefined && declaration.ttl !== 'keep',
+    omitsExpiry: rule === null && expiry === undefined && givenTtl !== 'keep',
     needed: neededColumns(described, family),
     late,
     policies: new DescribedPolicies(mistakesOf(db).isStrict).keep(name, described),
@@ -315,6 +310,17 @@ function checkConnection(db: PortableConnection): void {
   throw new IllegalArgumentException(
     'The first argument of declareTable must be an open connection',
   );
+}
+
+function checkedSchema(
+  { name, key, fields }: TableDeclaration<Fields, unknown, unknown>,
+  family: string,
+): RecordSchema {
+  checkFamilyName(family);
+  checkFieldNames(fields, name);
+  const schema = new RecordSchema(name, fields, key, family);
+  checkMapNames(schema, name, family);
+  return schema;
 }
 
 function checkFieldNames(fields: object, table: string): void {
