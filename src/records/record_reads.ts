@@ -26,6 +26,7 @@ import { InPlaceReader } from '../base/model/saved_types/in_place.ts';
 import { decodeCell, type RowCodec } from './types/row_codec.ts';
 import { shownKey, type KeyedTable } from '../base/model/shown_keys.ts';
 import { selects } from '../base/mutation/index.ts';
+import { hasAll } from './record_presence.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { Field, FieldPart, RecordSchema } from './record_schema.ts';
 import { parseWhere } from './record_where.ts';
@@ -91,7 +92,9 @@ export class RecordReads {
       return maps.length === 0 ? record : addMaps(record, mapParts, table, result);
     });
     // A filter may find a row that has no field at all, which must not count as an incomplete record.
-    this.#keeps = presence.keeps ?? (late.length > 0 ? presence.isRecord : null);
+    const isWhole = hasAll(late.map(({ column }) => column));
+    const isRecord: Keeps = (result) => isWhole(result) || presence.isRecord(result);
+    this.#keeps = presence.keeps ?? (late.length > 0 ? isRecord : null);
     const decoder = this.#decoder(this.#decodeAll, [], this.#keeps);
     this.#all = { options: { columns }, decoder };
   }

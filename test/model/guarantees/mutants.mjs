@@ -168,7 +168,7 @@ export const MUTANTS = [
     promise: 'required later',
     name: 'a field that was required later hides its record',
     file: 'src/records/record_schema.ts',
-    from: 'this.alwaysRequired.length > 0 ? this.alwaysRequired : this.required',
+    from: 'this.alwaysRequired.length > 0 ? this.alwaysRequired : early',
     to: 'this.required',
   },
   {
