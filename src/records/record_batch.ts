@@ -71,7 +71,7 @@ function toStep(
   if ('put' in one) {
     checkTypedTs(table, one.options);
     const values = writes.putting(one.values);
-    return step({ put: schema.row(one.put), values, options: writes.options(one.options) });
+    return step({ put: schema.row(one.put), values, options: writes.putOptions(one.options) });
   }
   if ('update' in one) {
     checkOptionNames(one, UPDATE_MEMBERS, 'an update');

@@ -150,7 +150,7 @@ function rowWriter(table: OwnTable, records: Records): Pick<TableMethods, WriteN
           record && changes && options === undefined ? tryRecord(key, record, changes.put) : null;
         if (commit) return commit;
         return whenNamed(
-          target.put(key, record?.toValues() ?? writes.putting(values), writes.options(options)),
+          target.put(key, record?.toValues() ?? writes.putting(values), writes.putOptions(options)),
         );
       } catch (error) {
         return Promise.reject(namingTable(schema.table, error));
@@ -351,7 +351,7 @@ function transactionView(raw: GroupTransaction, records: Records): Methods<Trans
       if (options !== undefined) checkTypedTs(own, options);
       const row = requireRecord(own, records, rowOf(given));
       const record = kind && fast && options === undefined ? writes.ranked(values) : null;
-      if (record === null) tx.put(row, writes.putting(values), writes.options(options));
+      if (record === null) tx.put(row, writes.putting(values), writes.putOptions(options));
       else fast!.putRecord(row, kind!, record);
     }),
   );

@@ -57,7 +57,7 @@ test.each(['value', 'record'])('with expiry %s, only at its last deadline', asyn
 });
 
 test('a value that expires alone changes its record, and may make it match', async () => {
-  const { clock, table } = await start();
+  const { clock, table } = await start({ expiry: 'value' });
   await table.put('a', { user: 'ada' }, { ttl: '2m' });
   await table.update('a', { lock: 'bo' }, { ttl: '1m' });
   const free = await follow(table, { where: { lock: { exists: false } } });
@@ -79,7 +79,7 @@ test('a shorter ttl resets the watch', async () => {
 
 test('with more records than its memory holds, it resets only if too many expire at once', async () => {
   const [count, share] = [16_000, 1000];
-  const { db, clock, table } = await start({}, { memoryBytes: 64 * 1024 * 1024 });
+  const { db, clock, table } = await start({ expiry: 'value' }, { memoryBytes: 64 * 1024 * 1024 });
   const nameOf = (i: number) => String(i).padStart(300, '0');
   const puts = Array.from({ length: count }, (_, i) => ({
     put: nameOf(i),
