@@ -20,7 +20,7 @@ import { findTtl, knownFamilyAt } from '../../base/mutation/index.ts';
 import type { WatchedRows } from '../../records/index.ts';
 import { CellBatch } from '../../storage/region/index.ts';
 import type { Region } from '../../storage/region/index.ts';
-import { COUNT_STEP, type FeedHost, type TableState } from '../engine/index.ts';
+import { COUNT_STEP, type FeedHost, type TableState, type Watch } from '../engine/index.ts';
 
 /** The approximate heap overhead of one entry. */
 const ENTRY_BYTES = 96;
@@ -33,25 +33,23 @@ export class RowExpiries {
   nextMs: number = Infinity;
   readonly #engine: FeedHost;
   readonly #rows: WatchedRows;
-  readonly #bytesMax: () => number;
-  readonly #signal: AbortSignal;
+  readonly #watch: Watch;
   readonly #batch = new CellBatch();
   /** The last millisecond of each row's first cell to expire, by `mapKeyOf`. */
   readonly #lastMs = new Map<string, number>();
-  #bytes = 0;
   #horizonMs = Infinity;
   /** With fewer bytes, the rows beyond the horizon are read. */
   #refillBytes = 0;
 
-  constructor(engine: FeedHost, rows: WatchedRows, bytesMax: () => number, signal: AbortSignal) {
+  constructor(engine: FeedHost, rows: WatchedRows, watch: Watch) {
     this.#engine = engine;
     this.#rows = rows;
-    this.#bytesMax = bytesMax;
-    this.#signal = signal;
+    this.#watch = watch;
+    watch.shrinkExpiries = () => this.#forgetLaterHalf();
   }
 
   get needsRefill(): boolean {
-    return this.#bytes < this.#refillBytes;
+    return this.#watch.expiryBytes < this.#refillBytes;
   }
 
   /** Reads the whole range. Returns false if a row beyond the horizon may have expired meanwhile. */
@@ -68,14 +66,14 @@ export class RowExpiries {
       from = region.endKey;
       if (from.length === 0 || (stop.length > 0 && compareBytes(from, stop) >= 0)) break;
     }
-    this.#refillBytes = this.#horizonMs < Infinity ? this.#bytes / 2 : 0;
+    this.#refillBytes = this.#horizonMs < Infinity ? this.#watch.expiryBytes / 2 : 0;
     return reads.clock.followedMs() <= horizonMs;
   }
 
   /** Reads rows that were written, or that `takeExpired` has returned. */
   async readRows(keys: readonly Uint8Array[]): Promise<void> {
     for (const key of keys) {
-      if (this.#bytes > 0) this.#forget(mapKeyOf(key));
+      if (this.#lastMs.size > 0) this.#forget(mapKeyOf(key));
       const table = this.#engine.catalog.enabled(this.#rows.table);
       const region = table.regionOf(key);
       if (mayExpire(region)) await this.#read(table, region, { from: key, to: justAfter(key) });
@@ -107,7 +105,7 @@ export class RowExpiries {
       const scanner = reads.openRegion(table, region, spec, moment);
       if (scanner === null) return;
       try {
-        for (let state = null; state !== END && !this.#signal.aborted;) {
+        for (let state = null; state !== END && !this.#watch.hasEnded;) {
           this.#engine.checkOpen();
           batch.clear();
           state = scanner.next(batch, COUNT_STEP);
@@ -130,19 +128,18 @@ export class RowExpiries {
     if (known !== undefined && known <= ms) return;
     this.#lastMs.set(key, ms);
     this.nextMs = Math.min(this.nextMs, ms);
-    if (known === undefined) this.#bytes += key.length + ENTRY_BYTES;
-    if (this.#bytes > this.#bytesMax()) this.#forgetLaterHalf();
+    if (known === undefined) this.#watch.addExpiryBytes(key.length + ENTRY_BYTES);
   }
 
   #forget(key: string): void {
-    if (this.#lastMs.delete(key)) this.#bytes -= key.length + ENTRY_BYTES;
+    if (this.#lastMs.delete(key)) this.#watch.addExpiryBytes(-key.length - ENTRY_BYTES);
   }
 
   #forgetLaterHalf(): void {
     const timesMs = Float64Array.from(this.#lastMs.values()).sort();
     this.#horizonMs = Math.min(this.#horizonMs, timesMs[timesMs.length >> 1]!);
     for (const [key, ms] of this.#lastMs) if (ms >= this.#horizonMs) this.#forget(key);
-    this.#refillBytes = this.#bytes / 2;
+    this.#refillBytes = this.#watch.expiryBytes / 2;
   }
 }
 

@@ -21,7 +21,7 @@ export function touchedRows(
     engine.checkOpen();
     const watch = engine.watches.open(rows);
     stopped.addEventListener('abort', () => watch.close());
-    const expiries = new RowExpiries(engine, rows, () => watch.expiryBytesMax, stopped);
+    const expiries = new RowExpiries(engine, rows, watch);
     try {
       // The watch gets no keys of earlier commits, so its first read must see them.
       await engine.readPoint.whenReadable(undefined);

@@ -21,16 +21,12 @@ export class Alarms {
     this.#nowMs = nowMs;
   }
 
-  get size(): number {
-    return this.#timesMs.size;
-  }
-
   /** Rings the sleeper at each poll after `ms`, until it sets another time. Infinity ends that. */
   set(sleeper: Sleeper, ms: number): void {
     if (ms < Infinity) {
       this.#timesMs.set(sleeper, ms);
       this.#timer ??= this.#timers.after(POLL_MS, this.#poll);
-    } else if (this.#timesMs.delete(sleeper) && this.size === 0) {
+    } else if (this.#timesMs.delete(sleeper) && this.#timesMs.size === 0) {
       this.#timer!.cancel();
       this.#timer = null;
     }

@@ -10,9 +10,6 @@ import type { WatchMemory } from './watch_memory.ts';
 /** A batch is its reader's own copy, so the watches that are behind divide this size. */
 const BATCHES_BYTES = 1024 * 1024;
 const BATCH_BYTES_MIN = 16 * 1024;
-/** One watch keeps the expiries of about 150,000 short keys. */
-const EXPIRY_DIVISOR = 4;
-const EXPIRY_BYTES_MIN = 16 * 1024;
 
 interface WatchDependencies {
   readonly alarms: Alarms;
@@ -25,6 +22,9 @@ interface WatchDependencies {
 export class Watch implements TextRange {
   readonly start: string;
   readonly stop: string;
+  /** The memory in which its reader keeps the expiries of rows (feed/row_expiries.ts). */
+  expiryBytes = 0;
+  shrinkExpiries = (): void => undefined;
   readonly #deps: WatchDependencies;
   readonly #backlog: Backlog;
   #resolve: ((keys: Uint8Array[] | null) => void) | null = null;
@@ -42,10 +42,15 @@ export class Watch implements TextRange {
     return this.#backlog.first?.number ?? Infinity;
   }
 
-  /** Its share of the memory in which the watches with an alarm keep the expiries of their rows. */
-  get expiryBytesMax(): number {
-    const { memory, alarms } = this.#deps;
-    return Math.max(EXPIRY_BYTES_MIN, memory.bytesMax / (EXPIRY_DIVISOR * (alarms.size + 1)));
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  /** May call `shrinkExpiries` of any watch, also of this one. */
+  addExpiryBytes(bytes: number): void {
+    if (this.#hasEnded) return;
+    this.expiryBytes += bytes;
+    this.#deps.memory.countExpiries(this, bytes);
   }
 
   /** Makes `next` return, if only an empty list, once the store's time has passed `ms`. */
@@ -106,6 +111,7 @@ export class Watch implements TextRange {
 
   #end(isReset: boolean): void {
     if (this.#hasEnded) return;
+    this.addExpiryBytes(-this.expiryBytes);
     this.#hasEnded = true;
     this.#deps.alarms.set(this, Infinity);
     this.#backlog.clear();

@@ -1,12 +1,25 @@
-/** Bounds the memory of the row keys that watches have yet to take, by resetting the slowest. */
+/**
+ * Bounds the memory of watches: that of unread row keys by resetting the slowest watch, and that of
+ * the rows' expiries by shrinking the largest.
+ */
 
 const BYTES_MAX = 128 * 1024 * 1024;
 const MEMORY_SHARE = 1 / 8;
+/** All watches together keep the expiries of about 300,000 short keys. */
+const EXPIRY_SHARE = 1 / 4;
+/** A watch whose expiries take less is never shrunk, and shrinks no other. */
+const EXPIRY_BYTES_MIN = 16 * 1024;
 
 interface Reader {
   /** The number of the oldest list that it has yet to take. */
   readonly position: number;
   reset(): void;
+}
+
+interface ExpiryHolder {
+  readonly expiryBytes: number;
+  /** Releases at least half of its expiries. */
+  shrinkExpiries(): void;
 }
 
 export class WatchMemory {
@@ -17,6 +30,8 @@ export class WatchMemory {
   /** The largest delivery that may still be unread. */
   #extraBytes = 0;
   #number = 0;
+  readonly #expiryHolders = new Set<ExpiryHolder>();
+  #expiryBytes = 0;
 
   /** `memoryBytes` is `Env#memoryBytes`. */
   constructor(memoryBytes: number = Infinity) {
@@ -37,6 +52,17 @@ export class WatchMemory {
     deliver();
     this.#extraBytes = Math.max(Math.min(this.#extraBytes, before), this.bytes - before);
     this.shrinkTo(this.bytesMax + this.#extraBytes);
+  }
+
+  /** Counts a change of the holder's `expiryBytes`, and enforces the bound if they have grown. */
+  countExpiries(holder: ExpiryHolder, addedBytes: number): void {
+    this.#expiryBytes += addedBytes;
+    if (holder.expiryBytes === 0) this.#expiryHolders.delete(holder);
+    else if (holder.expiryBytes === addedBytes) this.#expiryHolders.add(holder);
+    if (addedBytes <= 0 || holder.expiryBytes <= EXPIRY_BYTES_MIN) return;
+    if (this.#expiryBytes <= EXPIRY_SHARE * this.bytesMax) return;
+    const holders = this.#expiryHolders.values();
+    holders.reduce((a, b) => (b.expiryBytes > a.expiryBytes ? b : a)).shrinkExpiries();
   }
 
   /** Resets watches, the slowest first, until the others' keys fit into `bytesMax`. */
