@@ -144,6 +144,13 @@ export const MUTANTS = [
     to: '',
   },
   {
+    promise: 'A watch catches up',
+    name: 'a watch ignores purged markers',
+    file: 'src/core/engine/install/dropped_rows.ts',
+    from: 'purged!.timestampMs >= oldestMs',
+    to: 'false',
+  },
+  {
     promise: 'A ready index',
     name: 'a value that changes gets no new entry',
     file: 'src/core/engine/write/index_writer.ts',

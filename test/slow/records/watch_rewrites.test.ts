@@ -1,11 +1,12 @@
 /** A watch reports the rows that a flush or compaction changes, and no others. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { open } from '../../../src/index.ts';
-import { memoryEnv, type Env } from '../../../src/io/index.ts';
+import { memoryEnv } from '../../../src/io/index.ts';
 import { TestClock } from '../../../src/testing/index.ts';
 import { EAGER } from '../../support/local_reads.ts';
 import { PATIENT } from '../../support/processes.ts';
-import { copyOf, textOf, watchOf } from '../../support/watch.ts';
+import { copyOf, holdInstall, textOf, watchOf } from '../../support/watch.ts';
 import { WAYS, reachStore } from '../../support/ways.ts';
 
 const HOUR = 3_600_000;
@@ -25,22 +26,6 @@ async function start() {
   await db.admin.createTable({ name: 't', families: ['f'] });
   await watchOf(db);
   return { db, env, clock, table: db.table('t') };
-}
-
-/** Runs `rewrite` until it has written its files. Resolves to the function that lets it end. */
-async function holdInstall({ executor }: Env, rewrite: () => Promise<unknown>) {
-  const [written, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-  const run = executor.run.bind(executor);
-  vi.spyOn(executor, 'run').mockImplementationOnce(async (job) => {
-    const output = await run(job);
-    written.resolve();
-    await resumed.promise;
-    return output;
-  });
-  onTestFinished(() => resumed.resolve());
-  const ended = rewrite();
-  await written.promise;
-  return () => (resumed.resolve(), ended);
 }
 
 /** Leaves row `a` with `old` in one file and `new` in another, and a marker on `new` in memory. */
@@ -115,6 +100,67 @@ test('rows that lose only hidden cells are not reported', async () => {
   await major(db);
   expect((await keys.next()).value.map(textOf)).toEqual(['a']);
   await keys.return();
+});
+
+test('rewrites read no row that was only overwritten or deleted, also amid writes', async () => {
+  const { db, env, clock, table } = await start();
+  const write = async () => {
+    clock.advance(10);
+    for (const row of ['a', 'b']) await table.put(row, { 'f:q': 'v' });
+    await table.delete('b');
+    clock.advance(10);
+  };
+  await expectCopy(copyOf(db, { where: { q: 'other' } }), {});
+  const getIn = vi.spyOn(db.engine.reads, 'getIn');
+  for (let i = 0; i < 2; i++)
+    await write()
+      .then(write)
+      .then(() => db.admin.flush('t'));
+  const install = await holdInstall(env, () => major(db));
+  await write()
+    .then(() => db.admin.flush('t'))
+    .then(write);
+  await install();
+  await db.engine.watches.of('t').checks.settled;
+  // Only a check gives the read timestamp.
+  expect(getIn.mock.calls.filter(([, , , { families }, at]) => at && families)).toEqual([]);
+});
+
+test('a value expires while the install that drops the one beneath is not yet visible', async () => {
+  const { db, env, clock, table } = await start();
+  await table.put('a', { 'f:q': 'old' });
+  clock.advance(10);
+  await table.put('a', { 'f:q': 'new' }, { ttl: HOUR });
+  const copy = copyOf(db);
+  await expectCopy(copy, { a: 'new' });
+  const install = await holdInstall(env, () => db.admin.flush('t'));
+  const { readPoint } = db.engine;
+  const release = readPoint.hold(readPoint.appliedHigh, readPoint.appliedLow + 1);
+  onTestFinished(release);
+  const installed = install();
+  // The store has time for a check that comes too early.
+  await sleep(50);
+  clock.advance(HOUR + 10);
+  await expectCopy(copy, { a: 'old' });
+  release();
+  await installed;
+  await expectCopy(copy, {});
+});
+
+test('a TTL that grows during a compaction revives a row until the install', async () => {
+  const { db, env, clock, table } = await start();
+  await db.admin.modifyFamily('t', { name: 'f', TTL: 60 });
+  await table.put('a', { 'f:q': 'v' });
+  clock.advance(30_000);
+  await table.put('b', { 'f:q': 'v' });
+  await db.admin.flush('t');
+  clock.advance(40_000);
+  const install = await holdInstall(env, () => major(db));
+  await db.admin.modifyFamily('t', { name: 'f', TTL: 3600 });
+  const copy = copyOf(db, { declaration: { ttl: '1h', expiry: 'value' } });
+  await expectCopy(copy, { a: 'v', b: 'v' });
+  await install();
+  await expectCopy(copy, { b: 'v' });
 });
 
 test('a compaction that keeps no history, for lack of space, resets the watch', async () => {

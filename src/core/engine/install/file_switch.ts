@@ -123,9 +123,9 @@ function planSwitch(
       flush === null ? [] : [{ region, familyId: family.id, ...flush }],
     ),
     installed: () => {
-      switches.forEach(({ place, output, flush, isSynced }, i) => {
+      switches.forEach(({ place, output, flush, inputs, isSynced }, i) => {
         if (flush !== null && !isSynced) lateSyncs.begin(place, written[i]!, flush.flushedTso);
-        if (output.cellsRead > (output.file?.cellCount ?? 0)) reportDrops(deps, place, tso);
+        reportDrops(deps, place, tso, flush?.memstores ?? inputs, output);
       });
     },
   };

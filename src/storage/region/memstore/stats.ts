@@ -1,5 +1,5 @@
 /** What a memstore holds, counted as cells come in. */
-import { TYPE_PUT } from '../../../base/cell/index.ts';
+import { TYPE_DELETE, TYPE_DELETE_FAMILY_VERSION, TYPE_PUT } from '../../../base/cell/index.ts';
 import type { Probe } from './probe.ts';
 
 /**
@@ -14,6 +14,8 @@ export interface MemstoreStats {
   deleteCount: number;
   /** The greatest timestamp of such a marker, replaced ones too; -1 without any. */
   newestMarkerMs: number;
+  /** Whether a marker of a single version was inserted. */
+  hasVersionMarker: boolean;
   /** Cells with tags that were inserted, replaced ones too. */
   tagCount: number;
   minWriteHigh: number;
@@ -32,6 +34,7 @@ export function emptyStats(): MemstoreStats {
     cellBytes: 0,
     deleteCount: 0,
     newestMarkerMs: -1,
+    hasVersionMarker: false,
     tagCount: 0,
     minWriteHigh: 0xffffffff,
     minWriteLow: 0xffffffff,
@@ -52,6 +55,8 @@ export function countEdit(stats: MemstoreStats, probe: Probe, cells: number, byt
   if (probe.type !== TYPE_PUT) {
     stats.deleteCount += cells;
     stats.newestMarkerMs = Math.max(stats.newestMarkerMs, timestampHigh * 2 ** 32 + timestampLow);
+    stats.hasVersionMarker ||=
+      probe.type === TYPE_DELETE || probe.type === TYPE_DELETE_FAMILY_VERSION;
   }
   if (isBelow(writeHigh, writeLow, stats.minWriteHigh, stats.minWriteLow)) {
     stats.minWriteHigh = writeHigh;

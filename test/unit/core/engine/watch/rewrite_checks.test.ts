@@ -9,13 +9,19 @@ test('a rewrite beyond 1,024 waiting ones resets the watches, and holds no file'
   const checks = new RewriteChecks({
     env: memoryEnv(),
     logger: SILENT,
+    readPoint: { whenAllApplied: () => null },
     running: new Set(),
     // Without a watch, a check ends before it reads its file.
     watches: { size: 0 },
     onChanged: vi.fn(),
     reset,
   } as never);
-  const add = () => checks.add({ file: { hold, released }, hasHistory: () => true } as never);
+  const add = () =>
+    checks.add({
+      file: { hold, released },
+      hasHistory: () => true,
+      suspects: () => 'all',
+    } as never);
   for (let i = 0; i < 1024; i++) add();
   expect(reset).not.toHaveBeenCalled();
   add();
