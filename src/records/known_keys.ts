@@ -1,5 +1,6 @@
 /** The keys of the records that a watch's reader has, so that it gets no `delete` of other rows. */
 import { mapKeyOf } from '../base/cell/index.ts';
+import type { Result } from '../base/model/index.ts';
 import { invariant } from '../io/index.ts';
 
 /** The approximate heap overhead of one entry. */
@@ -12,6 +13,8 @@ export class KnownKeys {
   isComplete = false;
   /** Is called with each key that is added, in the form of `mapKeyOf`. */
   onAdd: ((key: string) => void) | null = null;
+  /** Is called with each row that the reader has found, before its events are yielded. */
+  onRead: ((result: Result) => void) | null = null;
   /** Null once the keys have exceeded `BYTES_MAX`. */
   #keys: Set<string> | null = new Set();
   #bytes = 0;

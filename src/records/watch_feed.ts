@@ -7,7 +7,8 @@
  */
 import { mapKeyOf } from '../base/cell/index.ts';
 import { interruptible, invariant, yieldToLoop, realEnv, untilAborted } from '../io/index.ts';
-import type { PortableConnection, PortableTable, StoreStatus } from '../base/model/index.ts';
+import { TTL_FOREVER, familySettings } from '../base/model/index.ts';
+import type { Cell, PortableConnection, PortableTable, StoreStatus } from '../base/model/index.ts';
 import { InterestIndex, concerns, type RowInterest, type WrittenRow } from './watch_interests.ts';
 import { ownTable } from './own_table.ts';
 
@@ -29,6 +30,13 @@ export interface WatchedRows {
   readonly table: string;
   readonly start: Uint8Array;
   readonly stop: Uint8Array;
+  /** The reader calls `remind` for its rows, and needs no others that a family's TTL changes. */
+  readonly reminds?: boolean;
+}
+
+export interface TouchedRows extends Keys {
+  /** Makes the open feed yield the key once the store's time has passed `lastMs`, or earlier. */
+  readonly remind: (key: Uint8Array, lastMs: number) => void;
 }
 
 /** The methods that a connection has for a watch. */
@@ -40,10 +48,11 @@ export interface WatchSource {
    * The first batch, which may be empty, says that the feed is open. It ends as soon as it may have
    * missed a change. The call itself throws if the connection is closed, or is one to Apache HBase.
    */
-  touchedRows(rows: WatchedRows, signal: AbortSignal): AsyncGenerator<Uint8Array[], void, void>;
+  touchedRows(rows: WatchedRows, signal: AbortSignal): TouchedRows;
 }
 
 type Keys = AsyncGenerator<Uint8Array[], void, void>;
+type Opened = Promise<RowInterest['known']['onRead']>;
 
 interface Batch {
   readonly rows: readonly WrittenRow[];
@@ -73,16 +82,20 @@ export function rowsOfInterest(
 ): Keys {
   const feeds = FEEDS.getOrInsertComputed(db, () => new Map());
   const stop = new AbortController();
+  // A family's TTL only removes values, so it brings a row in only if a test passes without one.
+  const reminds = interest.tests.every(({ ifAbsent }) => !ifAbsent);
   // This checks the connection, and opens nothing until it is read.
-  const touched = db.touchedRows(rows, stop.signal);
+  const touched = db.touchedRows({ ...rows, reminds }, stop.signal);
   return interruptible(signal, async function* (stopped) {
     // A feed learns of its reset only later, and would then reset a watch that has missed nothing.
     const { counters } = await untilAborted(stopped, async () => db.status());
     const range = [rows.table, mapKeyOf(rows.start), mapKeyOf(rows.stop)];
-    const name = JSON.stringify([...range, counters['watch_resets']]);
+    const name = JSON.stringify([...range, reminds, counters['watch_resets']]);
     // A stalled feed has keys from before this watch, and may have ended without knowing it.
     if (feeds.get(name)?.isStalled !== false) {
-      const feed = new SharedFeed(ownTable(db, rows.table), touched, stop);
+      const open = () =>
+        touched.next().then(() => (reminds ? reminderOf(db, rows, touched) : null));
+      const feed = new SharedFeed(ownTable(db, rows.table), touched, stop, open);
       feeds.set(name, feed);
       stop.signal.addEventListener('abort', () => feeds.get(name) === feed && feeds.delete(name));
     }
@@ -90,12 +103,26 @@ export function rowsOfInterest(
   });
 }
 
+/** Returns the function that reminds an open feed of a result's expiry; null without a TTL. */
+async function reminderOf(db: PortableConnection, rows: WatchedRows, feed: TouchedRows): Opened {
+  // A later change of these settings ends the feed. With MIN_VERSIONS, no newest value expires.
+  const ttls = new Map<string, number>();
+  for (const family of (await db.admin.describeTable(rows.table)).families.map(familySettings))
+    if (family.ttlSeconds < TTL_FOREVER && family.minVersions <= 0)
+      ttls.set(family.name, family.ttlSeconds * 1000);
+  const earlier = (ms: number, { family, ts }: Cell): number =>
+    Math.min(ms, Number(ts) + (ttls.get(family) ?? Infinity));
+  return ttls.size === 0
+    ? null
+    : (one) => feed.remind(one.row, one.cells.reduce(earlier, Infinity));
+}
+
 class SharedFeed {
   readonly #env = realEnv({ workersMax: 0 });
   readonly #members = new Set<Member>();
   /** Is aborted when the store's feed ends or fails, and when the last member leaves. */
   readonly #stop: AbortController;
-  readonly #opened: Promise<unknown>;
+  readonly #opened: Opened;
   readonly #ended: Promise<void>;
   readonly #index = new InterestIndex<Member>();
   #columns: string[] | null = null;
@@ -103,14 +130,15 @@ class SharedFeed {
   /** Set while no member waits, so that further keys stay in the store. */
   #resume: (() => void) | null = null;
 
-  constructor(table: PortableTable, touched: Keys, stop: AbortController) {
+  constructor(table: PortableTable, touched: Keys, stop: AbortController, open: () => Opened) {
     this.#stop = stop;
-    this.#opened = touched.next();
+    this.#opened = open();
     this.#ended = this.#opened.then(() => this.#run(table, touched));
     void this.#ended.catch(() => undefined).then(() => stop.abort());
     stop.signal.addEventListener('abort', () => {
       this.#resume?.();
       this.#members.forEach(wake);
+      touched.return().catch(() => undefined);
     });
   }
 
@@ -125,7 +153,7 @@ class SharedFeed {
     this.#columns = null;
     signal.addEventListener('abort', () => wake(member));
     try {
-      await untilAborted(signal, () => this.#opened);
+      known.onRead = await untilAborted(signal, () => this.#opened);
       yield [];
       while (!signal.aborted) {
         if (this.#stop.signal.aborted) return await this.#ended;

@@ -20,7 +20,7 @@ import type { FieldTest } from './record_where.ts';
 import { rowsOfInterest, type WatchSource, type WatchedRows } from './watch_feed.ts';
 import { ownTable } from './own_table.ts';
 
-export type { WatchSource, WatchedRows };
+export type { TouchedRows, WatchSource, WatchedRows } from './watch_feed.ts';
 
 const PAGE_ROWS = 1000;
 const PAGE_BYTES = 2 * 1024 * 1024;
@@ -147,6 +147,7 @@ class Pass<T> {
     let next = new Pending(touched.next());
     for (let last: Uint8Array | null = null; ;) {
       const page = await this.#pageAfter(last);
+      if (this.#known.onRead !== null) page.forEach(this.#known.onRead);
       yield this.#eventsOf(
         page.map(({ row }) => row),
         page,
@@ -185,6 +186,7 @@ class Pass<T> {
         this.#table.getMany(keys, this.#watch.read),
       );
       const found = results.filter((result) => result !== null);
+      if (this.#known.onRead !== null) found.forEach(this.#known.onRead);
       if (found.length > 0)
         this.#getRows = Math.min(
           PAGE_ROWS,

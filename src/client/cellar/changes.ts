@@ -1,6 +1,6 @@
 /** The change feed of a Cellar server or a shared folder, read by long polls. */
 import { toChanges } from '../../base/calls/index.ts';
-import type { WatchedRows } from '../../records/index.ts';
+import type { TouchedRows, WatchedRows } from '../../records/index.ts';
 import { interruptible, untilAborted } from '../../io/index.ts';
 import type { Change, ChangesOptions } from '../../base/model/change.ts';
 import type { ReadyFeeds } from '../../protocol/cellar/index.ts';
@@ -11,6 +11,8 @@ const SESSION = ['session'] as const;
 const WAIT_MS = 1000;
 /** A folder's holder waits for the polls before it closes, and nobody is served meanwhile. */
 const FOLDER_WAIT_MS = 200;
+/** Bounds the size of a request. */
+const REMINDERS_MAX = 1000;
 
 /** Returns the changes. The feed of a shared folder goes on when its holder changes. */
 export function changesRemotely(
@@ -43,21 +45,29 @@ async function* read(
 /**
  * Implements `WatchSource#touchedRows`. The feed ends with its socket, also in a shared folder: the
  * watch may have read writes that were not durable, and that the next holder lacks.
+ * Reminders go with the next request for a page.
  */
 export function touchedRowsRemotely(
   invoker: Invoker,
   rows: WatchedRows,
   signal: AbortSignal,
-): AsyncGenerator<Uint8Array[], void, void> {
+): TouchedRows {
   invoker.session.checkOpen();
-  return interruptible(signal, async function* (stopped) {
-    const id = await openWatch(invoker, rows, stopped);
+  const reminders: unknown[] = [];
+  let id = '';
+  const remind = (key: Uint8Array, lastMs: number): void => {
+    // The key is a view of a page of results.
+    if (reminders.push([Buffer.from(key), lastMs]) === 1) invoker.feedWaits.wake(id);
+  };
+  const keys = interruptible(signal, async function* (stopped) {
+    id = await openWatch(invoker, rows, stopped);
     try {
-      yield* poll<Uint8Array[]>(invoker, id, true, stopped);
+      yield* poll<Uint8Array[]>(invoker, id, true, stopped, reminders);
     } catch (error) {
       if (codeOf(error) !== 'ConnectionException') throw error;
     }
   });
+  return Object.assign(keys, { remind });
 }
 
 async function openWatch(base: Invoker, rows: WatchedRows, signal: AbortSignal): Promise<string> {
@@ -77,6 +87,7 @@ async function* poll<T>(
   id: string,
   follows: boolean,
   signal: AbortSignal,
+  reminders: unknown[] = [],
 ): AsyncGenerator<T, void, void> {
   const { limits, folder, feedWaits } = base;
   const invoker = base.withSignal(signal);
@@ -87,9 +98,9 @@ async function* poll<T>(
     // The server responds within the wait even if nothing has changed.
     const waitMs = Math.min(limits.timeoutMs / 2, folder === null ? WAIT_MS : FOLDER_WAIT_MS);
     for (;;) {
-      if (follows) await feedWaits.wait(id, () => pollAll(base, waitMs));
+      if (follows && reminders.length === 0) await feedWaits.wait(id, () => pollAll(base, waitMs));
       if (follows) feedWaits.expect(id);
-      const args = follows ? [id, 0, true] : [id, waitMs];
+      const args = follows ? [id, 0, true, reminders.splice(0, REMINDERS_MAX)] : [id, waitMs];
       const changes = await invoker.read<T[] | null>(SESSION, 'feedNext', ...args);
       if (changes === null) return;
       yield* changes;

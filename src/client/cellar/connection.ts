@@ -16,7 +16,7 @@ import {
   toTransact,
   withSummary,
 } from '../../base/calls/index.ts';
-import type { RecordCommit, WatchedRows } from '../../records/index.ts';
+import type { RecordCommit, TouchedRows, WatchedRows } from '../../records/index.ts';
 import { withOption } from '../../base/model/argument_copy.ts';
 import type { Change, ChangesOptions } from '../../base/model/change.ts';
 import {
@@ -356,7 +356,7 @@ export class ExtensionConnection {
   }
 
   /** @internal See `WatchSource`. */
-  touchedRows(rows: WatchedRows, signal: AbortSignal): AsyncGenerator<Uint8Array[], void, void> {
+  touchedRows(rows: WatchedRows, signal: AbortSignal): TouchedRows {
     return touchedRowsRemotely(this.#invoker, rows, signal);
   }
 

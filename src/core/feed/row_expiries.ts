@@ -4,8 +4,12 @@
  * A row is read here before its key goes to the watch's reader. So every cell that the reader finds
  * was seen here too, or has a later write whose key is still to come.
  *
+ * A reader with `WatchedRows#reminds` reports when the TTL of a family changes a row that it has.
+ * Rows are then read here only where a cell may have a TTL of its own, whose end can uncover an
+ * older value, and so make any row match.
+ *
  * If the rows do not fit into memory, only those that expire before a *horizon* are kept, and the
- * range is read again when half of them are gone.
+ * whole range is read when half of them are gone.
  */
 import { END, WAIT, compareBytes, mapKeyOf } from '../../base/cell/index.ts';
 import { tagsAtOf, timestampAt, u32 } from '../../base/cell/index.ts';
@@ -19,7 +23,7 @@ import type { Result, ScanSpec } from '../../base/model/index.ts';
 import { findTtl, knownFamilyAt } from '../../base/mutation/index.ts';
 import type { WatchedRows } from '../../records/index.ts';
 import { CellBatch } from '../../storage/region/index.ts';
-import type { Region } from '../../storage/region/index.ts';
+import type { Region, Store } from '../../storage/region/index.ts';
 import { COUNT_STEP, type FeedHost, type TableState, type Watch } from '../engine/index.ts';
 
 /** The approximate heap overhead of one entry. */
@@ -61,7 +65,7 @@ export class RowExpiries {
     for (let from = start; ;) {
       const table = catalog.enabled(name);
       const region = table.regionOf(from);
-      if (mayExpire(region))
+      if (mayExpire(region, this.#rows.reminds === true && horizonMs === Infinity))
         await this.#read(table, region, { from, to: stop, cacheBlocks: false });
       from = region.endKey;
       if (from.length === 0 || (stop.length > 0 && compareBytes(from, stop) >= 0)) break;
@@ -76,7 +80,8 @@ export class RowExpiries {
       if (this.#lastMs.size > 0) this.#forget(mapKeyOf(key));
       const table = this.#engine.catalog.enabled(this.#rows.table);
       const region = table.regionOf(key);
-      if (mayExpire(region)) await this.#read(table, region, { from: key, to: justAfter(key) });
+      if (mayExpire(region, this.#rows.reminds === true))
+        await this.#read(table, region, { from: key, to: justAfter(key) });
     }
   }
 
@@ -111,8 +116,7 @@ export class RowExpiries {
           state = scanner.next(batch, COUNT_STEP);
           for (let i = 0; i < batch.size; i++) {
             const result = batch.result(i);
-            const ms = firstExpiryMs(result, table, moment.nowMs);
-            if (ms < this.#horizonMs) this.#note(mapKeyOf(result.row), ms);
+            this.note(result.row, firstExpiryMs(result, table, moment.nowMs));
           }
           await (state === WAIT ? scanner.load() : env.timers.overdueYield?.());
         }
@@ -123,7 +127,10 @@ export class RowExpiries {
     });
   }
 
-  #note(key: string, ms: number): void {
+  /** Notes that a cell of the row expires after `ms`. It may be called at any time. */
+  note(row: Uint8Array, ms: number): void {
+    if (!(ms < this.#horizonMs) || this.#watch.hasEnded) return;
+    const key = mapKeyOf(row);
     const known = this.#lastMs.get(key);
     if (known !== undefined && known <= ms) return;
     this.#lastMs.set(key, ms);
@@ -143,7 +150,16 @@ export class RowExpiries {
   }
 }
 
-const mayExpire = ({ stores }: Region): boolean => stores.some((store) => store.mayExpire);
+const mayExpire = ({ stores }: Region, byCellOnly: boolean): boolean =>
+  stores.some(
+    (store) => (!byCellOnly && store.settings.ttlSeconds < TTL_FOREVER) || hasTags(store),
+  );
+
+/** A merged history file always has tags, and the read point has passed its drops. */
+const hasTags = ({ memstores, files, history }: Store): boolean =>
+  memstores.some(({ stats }) => stats.tagCount > 0) ||
+  files.some(({ info }) => info.hasTags) ||
+  history.some(({ file, dropsByCell }) => file.info.hasTags && !dropsByCell);
 
 /** Returns the last millisecond of the cell that expires first; Infinity if none does. */
 function firstExpiryMs(result: Result, table: TableState, nowMs: number): number {

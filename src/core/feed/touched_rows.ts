@@ -1,6 +1,6 @@
 /** The keys of the rows that commits write or whose cells expire, for a watch (records/watch_rows.ts). */
 import type { FeedHost } from '../engine/index.ts';
-import type { WatchedRows } from '../../records/index.ts';
+import type { TouchedRows, WatchedRows } from '../../records/index.ts';
 import { interruptible } from '../../io/index.ts';
 import { RowExpiries } from './row_expiries.ts';
 
@@ -14,14 +14,19 @@ export function touchedRows(
   engine: FeedHost,
   rows: WatchedRows,
   signal?: AbortSignal,
-): AsyncGenerator<Uint8Array[], void, void> {
+): TouchedRows {
   engine.checkOpen();
-  return interruptible(signal, async function* (stopped) {
+  let remind: TouchedRows['remind'] | undefined;
+  const keys = interruptible(signal, async function* (stopped) {
     if (stopped.aborted) return;
     engine.checkOpen();
     const watch = engine.watches.open(rows);
     stopped.addEventListener('abort', () => watch.close());
     const expiries = new RowExpiries(engine, rows, watch);
+    remind = (key, lastMs) => {
+      expiries.note(key, lastMs);
+      watch.setAlarm(expiries.nextMs);
+    };
     try {
       // The watch gets no keys of earlier commits, so its first read must see them.
       await engine.readPoint.whenReadable(undefined);
@@ -34,9 +39,9 @@ export function touchedRows(
         const expired = watch.takeAlarm() ? expiries.takeExpired() : [];
         if (expired === null) return watch.reset();
         for (let at = 0; at < expired.length; at += EXPIRED_BATCH_ROWS) {
-          const keys = expired.slice(at, at + EXPIRED_BATCH_ROWS);
-          await expiries.readRows(keys);
-          yield keys;
+          const part = expired.slice(at, at + EXPIRED_BATCH_ROWS);
+          await expiries.readRows(part);
+          yield part;
         }
         if (expiries.needsRefill && !(await expiries.readRange())) return watch.reset();
         watch.setAlarm(expiries.nextMs);
@@ -45,4 +50,5 @@ export function touchedRows(
       watch.close();
     }
   });
+  return Object.assign(keys, { remind: (key: Uint8Array, ms: number) => remind?.(key, ms) });
 }

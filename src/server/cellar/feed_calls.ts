@@ -1,9 +1,9 @@
 /** The calls by which a client opens change feeds and watches, and polls them. */
-import { requireObject, toArgumentBytes } from '../../base/model/index.ts';
+import { requireArray, requireObject, toArgumentBytes } from '../../base/model/index.ts';
 import type { Change, ChangesOptions } from '../../core/feed/index.ts';
 import { changesForCommand } from '../../embedded/index.ts';
 import type { ReadyFeeds } from '../../protocol/cellar/index.ts';
-import type { WatchedRows } from '../../records/index.ts';
+import type { TouchedRows, WatchedRows } from '../../records/index.ts';
 import { WAIT_MS_MAX } from './session_resources.ts';
 import type { Resource, SessionDependencies, SessionResources } from './session_resources.ts';
 
@@ -17,7 +17,7 @@ const READY_FEEDS_MAX = 32;
 type FeedItem = Change | Uint8Array[];
 
 interface Feed extends Resource {
-  readonly changes: AsyncGenerator<FeedItem, void, void>;
+  readonly changes: AsyncGenerator<FeedItem, void, void> & Partial<Pick<TouchedRows, 'remind'>>;
   /** The pending read of a change, for which an earlier call stopped waiting. */
   next: Promise<IteratorResult<FeedItem, void>> | null;
 }
@@ -52,7 +52,8 @@ export class FeedCalls {
     ];
     // The arguments are views of the request's buffer.
     const own = { table: rows.table, start: Buffer.from(start), stop: Buffer.from(stop) };
-    return this.#keepFeed(this.#deps.connection.touchedRows(own, this.#ended));
+    const reminds = rows.reminds === true;
+    return this.#keepFeed(this.#deps.connection.touchedRows({ ...own, reminds }, this.#ended));
   }
 
   #keepFeed(changes: Feed['changes']): string {
@@ -70,10 +71,19 @@ export class FeedCalls {
 
   /**
    * Returns the changes that are ready, waiting at most `waitMs` for the first; null at the end.
-   * With `reportsNext`, `feedWait` reports the feed once it has more.
+   * With `reportsNext`, `feedWait` reports the feed once it has more. `reminders` has the arguments
+   * of calls of `TouchedRows#remind`.
    */
-  async feedNext(id: string, waitMs: number, reportsNext?: boolean): Promise<FeedItem[] | null> {
+  async feedNext(
+    id: string,
+    waitMs: number,
+    reportsNext?: boolean,
+    reminders: readonly Parameters<TouchedRows['remind']>[] = [],
+  ): Promise<FeedItem[] | null> {
     const feed = this.#resources.find<Feed>('feed', id);
+    requireArray(reminders, 'reminders');
+    for (const [key, lastMs] of reminders)
+      feed.changes.remind?.(toArgumentBytes(key, 'key'), Number(lastMs));
     const page: FeedItem[] = [];
     let cells = 0;
     let bytes = 0;

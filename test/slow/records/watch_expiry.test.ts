@@ -1,6 +1,7 @@
 /** A watch reports the records that expire. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { Reads } from '../../../src/core/engine/read/reads.ts';
 import { codecs, declareTable, open, required } from '../../../src/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { TestClock } from '../../../src/testing/index.ts';
@@ -68,6 +69,90 @@ test('a value that expires alone changes its record, and may make it match', asy
   }
 });
 
+const ALERTS = { name: 's', fields, ttl: '10m', expiry: 'value' };
+const puts = (rows, user) => rows.map((put) => ({ put, values: { user } }));
+const named = (prefix, length) => Array.from({ length }, (_, i) => prefix + i);
+
+/** Returns the function that counts the store's reads for expiries. No others take rows in parts. */
+function countExpiryReads() {
+  const spy = vi.spyOn(Reads.prototype, 'openRegion');
+  onTestFinished(() => spy.mockRestore());
+  return () => spy.mock.calls.filter(([, , { batch }]) => batch === 1000).length;
+}
+
+test.each(WAYS)('on %s, the store reads no row for the ttl of a watch with where', async (way) => {
+  const table = await declareTable(await reach(way), ALERTS);
+  // More than one request of a client carries.
+  const early = named('early', 1500);
+  await table.batch([...puts(early, 'ada'), ...puts(['other'], 'bo')]);
+  const reads = countExpiryReads();
+  const events = await follow(table, { where: { user: 'ada' } });
+  await table.put('late', { user: 'ada' });
+  await expectEvents(events, ['put late']);
+  const now = Date.now;
+  const later = vi.spyOn(Date, 'now').mockImplementation(() => now() + 11 * MINUTE);
+  onTestFinished(() => later.mockRestore());
+  const deletes = [...early, 'late'].map((row) => `delete ${row}`).sort();
+  await vi.waitFor(() => expect(events.slice(1).sort()).toEqual(deletes), PATIENT);
+  expect(reads()).toBe(0);
+  await follow(table);
+  expect(reads()).toBe(1);
+});
+
+test('a merged history file does not make the store read the rows', async () => {
+  const clock = new TestClock();
+  await using db = await open('/data', { env: memoryEnv(clock), historyFilesMax: 2 });
+  const table = await declareTable(db, ALERTS);
+  const stores = () => db.engine.catalog.get('s').regionOf(Buffer.from('a')).stores;
+  while (!stores()[0].history.some(({ dropsByCell }) => dropsByCell)) {
+    for (const user of ['ada', 'bo']) await table.put('a', { user }).then(() => clock.advance(1));
+    await db.admin.flush('s');
+  }
+  const reads = countExpiryReads();
+  const watch = table.watch({ where: { user: 'ada' } });
+  expect((await watch.next()).value.kind).toBe('ready');
+  await watch.return();
+  expect(reads()).toBe(0);
+});
+
+test('a change of MIN_VERSIONS resets the watch', async () => {
+  const { db, clock, table } = await start(ALERTS);
+  await table.put('a', { user: 'ada' });
+  const events = await follow(table, { where: { user: 'ada' } });
+  await db.admin.modifyFamily('s', { name: 'd', TTL: 600, MIN_VERSIONS: 1 });
+  await expectEvents(events, ['reset', 'put a', 'ready']);
+  clock.advance(11 * MINUTE);
+  // The record outlives the TTL, which must not wake the watch.
+  await sleep(300);
+  await db.admin.modifyFamily('s', { name: 'd', TTL: 600, MIN_VERSIONS: 0 });
+  await expectEvents(events, ['reset', 'put a', 'ready', 'reset', 'ready']);
+});
+
+test('a watch that has taken all memory makes room, and small ones take only what they use', async () => {
+  // This leaves room for the expiries of 650 such keys.
+  const { clock, table } = await start(ALERTS, { memoryBytes: 8 * 1024 * 1024 });
+  const rows = (prefix, count) => named(prefix.repeat(300), count);
+  await table.batch([...puts(rows('m', 150), 'ada'), ...puts(rows('s', 50), 'ada')]);
+  clock.advance(MINUTE);
+  await table.batch(puts(rows('g', 600), 'ada'));
+  const greedy = await follow(table, { prefix: 'g' });
+  const small = await Promise.all(rows('s', 50).map((row) => follow(table, { row })));
+  const medium = await follow(table, { prefix: 'm' });
+  clock.advance(9 * MINUTE + 1000);
+  await expectEvents(
+    small,
+    rows('s', 50).map((row) => [`delete ${row}`]),
+  );
+  await expectEvents(
+    medium,
+    rows('m', 150)
+      .sort()
+      .map((row) => `delete ${row}`),
+  );
+  clock.advance(MINUTE);
+  await expectEvents(greedy, ['reset', 'ready']);
+});
+
 test('a shorter ttl resets the watch', async () => {
   const { clock, table, declare } = await start({ expiry: 'value', ttl: '1h' });
   await table.put('a', { user: 'ada' });
@@ -77,26 +162,35 @@ test('a shorter ttl resets the watch', async () => {
   await expectEvents(events, ['reset', 'ready']);
 });
 
-test('with more records than its memory holds, it resets only if too many expire at once', async () => {
-  const [count, share] = [16_000, 1000];
-  const { db, clock, table } = await start({ expiry: 'value' }, { memoryBytes: 64 * 1024 * 1024 });
-  const nameOf = (i: number) => String(i).padStart(300, '0');
-  const puts = Array.from({ length: count }, (_, i) => ({
-    put: nameOf(i),
-    values: { user: 'ada' },
-    options: { ttl: (1 + (i % (count / share))) * MINUTE },
-  }));
-  await table.batch(puts);
-  await db.admin.split('s', nameOf(count / 2));
-  const events = await follow(table);
-  clock.advance(100);
-  for (let minutes = 1; minutes <= 6; minutes++) {
-    clock.advance(MINUTE);
-    await vi.waitFor(() => expect(events.length).toBe(minutes * share), PATIENT);
-    // The store reads the range again after it has sent the keys.
-    await sleep(300);
-  }
-  expect(new Set(events.map((one) => one.split(' ')[0]))).toEqual(new Set(['delete']));
-  clock.advance(60 * MINUTE);
-  await vi.waitFor(() => expect(events.slice(6 * share)).toEqual(['reset', 'ready']), PATIENT);
-});
+test.each(['a value', 'the table'])(
+  'with more records than its memory holds, it resets only if too many expire at once: the ttl of %s',
+  async (kind) => {
+    const [count, share, isOwn] = [16_000, 1000, kind === 'a value'];
+    const { db, clock, table } = await start(
+      { expiry: 'value', ...(!isOwn && { ttl: '16m' }) },
+      {
+        memoryBytes: 64 * 1024 * 1024,
+      },
+    );
+    const nameOf = (i: number) => String(i).padStart(300, '0');
+    const nowMs = clock.nowMs();
+    const writes = Array.from({ length: count }, (_, i) => ({
+      put: nameOf(i),
+      values: { user: 'ada' },
+      options: isOwn ? { ttl: (1 + (i % 16)) * MINUTE } : { ts: nowMs - (i % 16) * MINUTE },
+    }));
+    await table.batch(writes);
+    await db.admin.split('s', nameOf(count / 2));
+    const events = await follow(table, isOwn ? {} : { where: { user: 'ada' } });
+    clock.advance(100);
+    for (let minutes = 1; minutes <= 6; minutes++) {
+      clock.advance(MINUTE);
+      await vi.waitFor(() => expect(events.length).toBe(minutes * share), PATIENT);
+      // The store reads the range again after it has sent the keys.
+      await sleep(300);
+    }
+    expect(new Set(events.map((one) => one.split(' ')[0]))).toEqual(new Set(['delete']));
+    clock.advance(60 * MINUTE);
+    await vi.waitFor(() => expect(events.slice(6 * share)).toEqual(['reset', 'ready']), PATIENT);
+  },
+);
