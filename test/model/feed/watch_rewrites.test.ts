@@ -107,4 +107,9 @@ test.each(cases)('a copy follows rewrites and expiries: %j, seed %i', async (att
     await install();
     await compare();
   }
+  // The last values expire too.
+  for (let i = 0; i < 6; i++) {
+    clock.advance(MINUTE);
+    await compare();
+  }
 });

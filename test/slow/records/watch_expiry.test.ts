@@ -82,7 +82,7 @@ function countExpiryReads() {
 
 test.each(WAYS)('on %s, the store reads no row for the ttl of a watch with where', async (way) => {
   const table = await declareTable(await reach(way), ALERTS);
-  // More than one request of a client carries.
+  // More than a page.
   const early = named('early', 1500);
   await table.batch([...puts(early, 'ada'), ...puts(['other'], 'bo')]);
   const reads = countExpiryReads();
@@ -97,6 +97,18 @@ test.each(WAYS)('on %s, the store reads no row for the ttl of a watch with where
   expect(reads()).toBe(0);
   await follow(table);
   expect(reads()).toBe(1);
+});
+
+test('a client sends more reminders than one request carries', async () => {
+  const db = await reach('connect');
+  const none = Buffer.alloc(0);
+  await using feed = db.touchedRows({ table: 't', start: none, stop: none, reminds: true });
+  await feed.next();
+  const next = feed.next();
+  await sleep(50);
+  const [keys, hourMs] = [named('k', 2500), Date.now() + 60 * MINUTE];
+  for (const key of keys) feed.remind(Buffer.from(key), key === keys.at(-1) ? 0 : hourMs);
+  expect((await next).value.map((key) => Buffer.from(key).toString())).toEqual(['k2499']);
 });
 
 test('a merged history file does not make the store read the rows', async () => {
