@@ -112,12 +112,12 @@ export class ConflictCheck {
       for (const row of rowsOfGroup(group)) rowSetOf(written, table).add(row);
     }
     // A range costs as much as others have written into it, however many rows the load has.
-    for (const [{ tableId, path }, chunks] of this.#txn.stagedRows) {
+    for (const [{ tableId }, chunks] of this.#txn.stagedRows) {
       const table = catalog.byId(tableId);
       if (table === undefined) continue;
       for (const only of chunks) {
         const to = Buffer.concat([only.last], only.last.length + 1);
-        rowSetOf(written, table).ranges.push({ from: only.first, to, key: path, only });
+        rowSetOf(written, table).ranges.push({ from: only.first, to, only });
       }
     }
     return written;

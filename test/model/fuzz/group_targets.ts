@@ -1,7 +1,7 @@
 /** The fuzz target for the transactions that a secondary sends: their reader, and the replay. */
 import assert from 'node:assert/strict';
 import { toByteMutation, toReplacement } from '../../../src/base/mutation/index.ts';
-import { RowSet, rangeOf } from '../../../src/core/engine/state/row_set.ts';
+import { RowSet } from '../../../src/core/engine/state/row_set.ts';
 import { Attempt } from '../../../src/core/engine/transact/attempt.ts';
 import { packMember, readMember } from '../../../src/core/engine/transact/group_member.ts';
 import { toTransact } from '../../../src/base/calls/index.ts';
@@ -20,7 +20,7 @@ export const groupMember: FuzzTarget = {
     WRITES.map((_, i) => {
       const read = new RowSet();
       read.add(Buffer.from('a'));
-      read.ranges.push(rangeOf(Buffer.from('b'), Buffer.alloc(i)));
+      read.ranges.push({ from: Buffer.from('b'), to: Buffer.alloc(i) });
       const uses = [{ tableId: i, read, readsEntries: i === 1, writes: WRITES.slice(0, i + 1) }];
       const label = i === 0 ? null : 'label';
       return packMember({ durability: i, label, nonce: new Uint8Array(16), uses }).take();

@@ -6,15 +6,20 @@
  * turns cannot deadlock. No other transaction commits to these rows during the turn. If it loses
  * even so, its next turn also holds back plain writes of the rows that it lost on.
  *
+ * The part of a range that a scan with a limit reads may move, as the head of a queue does. So a
+ * turn holds back the transactions that have scanned any of the range that it asked for, and write
+ * its table. Other writers of that range, such as a queue's producers, wait only after a second loss.
+ *
  * Turns decide only who goes first. The conflict test decides who may commit, so a turn can end at
  * any time, and does when its lease runs out.
  */
+import { mapKeyOf } from '../../../base/cell/index.ts';
 import { invalidatesItself } from '../../../base/calls/index.ts';
 import { currentScope, invariant } from '../../../io/index.ts';
 import type { Env, Timer, WorkScope } from '../../../io/index.ts';
 import type { ReadMeter } from '../../../base/calls/index.ts';
-import { rowSetOf } from '../state/row_set.ts';
-import type { TableRows } from '../state/row_set.ts';
+import { hasEntries, isInRange, overlap, rowSetOf } from '../state/row_set.ts';
+import type { RowRange, ScannedRange, TableRows } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
 import { ReaderQueues } from './reader_queues.ts';
 import { StartQueue } from './start_queue.ts';
@@ -46,10 +51,12 @@ export class Contender {
   readonly lost: TableRows = new Map();
   /** The queues that its next turn joins. */
   readonly keys: Set<string> = new Set();
+  /** The ranges for which its next turn queues. */
+  readonly ranges: Map<TableState, ScannedRange[]> = new Map();
   /** The reads of its running attempt. A turn for a range covers the ranges among them too. */
   reads: TableRows | null = null;
-  /** It has lost more than once, so its turn also holds back plain writes. */
-  hasLostAgain = false;
+  /** The attempts that it has lost in this process. From two on, its turn holds back plain writes. */
+  losses = 0;
   workMs = 0;
   /** Set when a write of its own work was refused. The transaction fails with it. */
   refusal: Error | null = null;
@@ -65,7 +72,11 @@ export class Contender {
   reserve(sets: TableRows): void {
     for (const [table, { byKey, ranges }] of sets) {
       for (const key of byKey.keys()) this.keys.add(rowKey(table, key));
-      for (const { key } of ranges) this.keys.add(`${table.id}-${key}`);
+      for (const range of ranges) {
+        const { from, to } = askedOf(range);
+        this.keys.add(`${table.id}-${mapKeyOf(from)} ${mapKeyOf(to)}`);
+        this.ranges.getOrInsert(table, []).push(range);
+      }
     }
   }
 
@@ -78,13 +89,27 @@ export class Contender {
       for (const range of ranges) lost.ranges.push(range);
     }
   }
+
+  /** Returns whether a range of the table that its turn covers passes the test. */
+  covers(table: TableState, test: (range: RowRange) => boolean): boolean {
+    return [this.ranges.get(table), this.reads?.get(table)?.ranges].some((ranges) =>
+      ranges?.some((range) => test(this.losses > 1 ? askedOf(range) : range)),
+    );
+  }
+
+  /** Returns whether one of these scans has asked for a part of its contended ranges. */
+  competesWith(table: TableState, scans: readonly ScannedRange[]): boolean {
+    const own = this.ranges.get(table) ?? [];
+    return own.some((range) => scans.some((scan) => overlap(askedOf(range), askedOf(scan))));
+  }
 }
 
+const askedOf = (range: ScannedRange): RowRange => range.asked ?? range;
 const rowKey = (table: TableState, key: string): string => `${table.id}:${key}`;
 
 interface Turn {
   readonly contender: Contender;
-  readonly keys: readonly string[];
+  readonly keys: string[];
   readonly begin: () => void;
   /** Null while it waits. */
   lease: Timer | null;
@@ -135,7 +160,7 @@ export class Turns {
       });
       // Work that outlasts the longest lease would block the others for nothing. The duration of a
       // first attempt does not count, because it may have shared the thread with many others.
-      const isTooSlow = contender.hasLostAgain && contender.workMs > TURN_LEASE_MS_MAX;
+      const isTooSlow = contender.losses > 1 && contender.workMs > TURN_LEASE_MS_MAX;
       if (keys.length === 0 || isTooSlow) begin();
       else this.#join({ contender, keys, begin, lease: null });
       this.#advance(earlier);
@@ -153,22 +178,25 @@ export class Turns {
   }
 
   /**
-   * Returns the keys of the queues whose running turns cover any written row. Ignores the turns of
-   * `own` and of the transactions in `scope`.
+   * Returns the keys of the queues whose running turns hold back a commit with this footprint.
+   * Ignores the turns of `own` and of the transactions in `scope`.
    */
-  findBlocking(written: TableRows, own: Contender | null, scope: WorkScope): string[] {
+  findBlocking(footprint: TableRows, own: Contender | null, scope: WorkScope): string[] {
     const keys: string[] = [];
     const blocks = (turn: Turn | null): boolean =>
       turn !== null && turn.contender !== own && !scope.includes(turn.contender.id);
-    for (const [table, { byKey }] of written) {
-      for (const [key, row] of byKey) {
+    // Of two running turns whose ranges overlap, only the later one yields.
+    const ownTurn = own === null ? undefined : this.#turns.get(own.id);
+    const yieldsTo = (turn: Turn): boolean =>
+      ownTurn === undefined || !this.#withRanges.has(ownTurn) || goesFirst(turn, ownTurn);
+    for (const [table, { byKey, list, ranges }] of footprint) {
+      for (const key of byKey.keys())
         if (blocks(this.#runningAt(rowKey(table, key)))) keys.push(rowKey(table, key));
-        for (const turn of this.#withRanges) {
-          if (!blocks(turn)) continue;
-          const { lost, reads } = turn.contender;
-          const covers = [lost, reads].some((sets) => sets?.get(table)?.hasInRange(row));
-          if (covers) keys.push(turn.keys[0]!);
-        }
+      const isWritten = (range: RowRange): boolean => list.some((row) => isInRange(row, range));
+      for (const turn of this.#withRanges) {
+        if (!blocks(turn) || !yieldsTo(turn)) continue;
+        if (turn.contender.covers(table, isWritten) || turn.contender.competesWith(table, ranges))
+          keys.push(turn.keys[0]!);
       }
     }
     return keys;
@@ -199,7 +227,7 @@ export class Turns {
 
   /** Returns whether a plain write of the row has to wait for `onRelease`. */
   isHeld(table: TableState, row: Uint8Array): boolean {
-    for (const { contender } of this.#holding) if (hasLost(contender, table, row)) return true;
+    for (const { contender } of this.#holding) if (holds(contender, table, row)) return true;
     return false;
   }
 
@@ -230,13 +258,14 @@ export class Turns {
   #join(turn: Turn): void {
     invariant(!this.#turns.has(turn.contender.id), 'a transaction has one turn at a time');
     this.#turns.set(turn.contender.id, turn);
-    for (const key of turn.keys) {
-      let queue = this.#queues.get(key);
-      if (queue === undefined) this.#queues.set(key, (queue = []));
-      const before = queue.findLastIndex((one) => one.lease !== null || goesFirst(one, turn));
-      queue.splice(before + 1, 0, turn);
-    }
+    for (const key of turn.keys) this.#enqueue(turn, key);
     this.#beginIfFirst(turn);
+  }
+
+  #enqueue(turn: Turn, key: string): void {
+    const queue = this.#queues.getOrInsert(key, []);
+    const before = queue.findLastIndex((one) => one.lease !== null || goesFirst(one, turn));
+    queue.splice(before + 1, 0, turn);
   }
 
   /** Takes the contender's turn out of its queues, and returns their keys. */
@@ -259,25 +288,28 @@ export class Turns {
   }
 
   #advance(keys: readonly string[]): void {
-    let last: Turn | undefined;
-    for (const key of keys) {
-      const first = this.#queues.get(key)?.[0];
-      if (first !== undefined && first !== last) this.#beginIfFirst((last = first));
-    }
+    const firsts = new Set(keys.flatMap((key) => this.#queues.get(key)?.[0] ?? []));
+    for (const turn of [...firsts].sort((a, b) => (goesFirst(a, b) ? -1 : 1)))
+      this.#beginIfFirst(turn);
   }
 
   #beginIfFirst(turn: Turn): void {
     if (turn.lease !== null || turn.keys.some((key) => this.#queues.get(key)![0] !== turn)) return;
     const { contender } = turn;
+    // Ranges that overlap may have different queues, as those that end at the present time do.
+    for (const other of this.#withRanges) {
+      if (!goesFirst(other, turn)) continue;
+      if (![...contender.ranges].some((scans) => other.contender.competesWith(...scans))) continue;
+      turn.keys.push(other.keys[0]!);
+      return this.#enqueue(turn, other.keys[0]!);
+    }
     const leaseMs = Math.min(
       TURN_LEASE_MS_MIN + 2 * Math.round(contender.workMs),
       TURN_LEASE_MS_MAX,
     );
     turn.lease = this.#env.timers.after(leaseMs, () => this.#expire(contender), true);
-    if (contender.hasLostAgain) this.#holding.add(turn);
-    for (const { ranges } of contender.lost.values()) {
-      if (ranges.length > 0) this.#withRanges.add(turn);
-    }
+    if (contender.losses > 1) this.#holding.add(turn);
+    if (contender.ranges.size > 0) this.#withRanges.add(turn);
     turn.begin();
   }
 
@@ -299,6 +331,17 @@ export class Turns {
 
 const hasLost = ({ lost }: Contender, table: TableState, row: Uint8Array): boolean =>
   lost.get(table)?.has(row) === true;
+
+/**
+ * Returns whether its turn holds back a plain write of the row. The entries of such a write are not
+ * known yet, so as a last resort a turn on an index holds back those of all records.
+ */
+function holds(contender: Contender, table: TableState, row: Uint8Array): boolean {
+  const isHeld = (range: RowRange): boolean =>
+    isInRange(row, range) || (contender.losses > 2 && hasEntries(table, range));
+  const lost = contender.lost.get(table);
+  return lost !== undefined && (lost.hasRow(row) || contender.covers(table, isHeld));
+}
 
 /** A nested transaction goes first: an older one may be waiting for the work that it is part of. */
 const goesFirst = ({ contender: a }: Turn, { contender: b }: Turn): boolean =>

@@ -42,7 +42,6 @@ interface Dependencies {
 
 /** A row or a range. */
 type Item = Uint8Array | ScannedRange;
-type TestedRange = Omit<ScannedRange, 'key'>;
 type FileItems = Map<StoreFile, { readonly table: TableState; readonly items: Item[] }>;
 
 export class ConflictTest {
@@ -187,7 +186,7 @@ export class ConflictTest {
     return compareBytes(lastRow, from) >= 0 && (to.length === 0 || compareBytes(firstRow, to) <= 0);
   }
 
-  async #isInFile(source: CellSource, range: TestedRange): Promise<boolean> {
+  async #isInFile(source: CellSource, range: ScannedRange): Promise<boolean> {
     let state: SourceState;
     while ((state = seekTo(source, range)) === WAIT) await source.load();
     while (state === READY && !isBeyond(source.cell, range)) {
@@ -202,7 +201,7 @@ export class ConflictTest {
 
 const isRow = (item: Item): item is Uint8Array => ArrayBuffer.isView(item);
 
-const isTestedRow = ({ block, rowAt, rowLength }: CellView, { only }: TestedRange): boolean =>
+const isTestedRow = ({ block, rowAt, rowLength }: CellView, { only }: ScannedRange): boolean =>
   only === undefined || only.has(block.subarray(rowAt, rowAt + rowLength));
 
 const seekTo = (source: CellSource, { from }: RowRange): SourceState =>

@@ -1,6 +1,7 @@
 /** Sets of rows and ranges that a transaction has read, written or had a conflict on. */
-import { compareBytes, mapKeyOf } from '../../../base/cell/index.ts';
+import { compareBytes } from '../../../base/cell/index.ts';
 import { RowKeys } from '../../../base/calls/index.ts';
+import { ENTRY_ROW_MARK } from '../../../base/model/index.ts';
 import type { SortedRows } from './sorted_rows.ts';
 import type { TableState } from './table_state.ts';
 
@@ -12,21 +13,24 @@ export interface RowRange {
 
 /** The rows that a scan has passed. */
 export interface ScannedRange extends RowRange {
-  /** Identifies the requested range. A scan with a limit may have read only a part of it. */
-  readonly key: string;
+  /** The range that it asked for, if that is known. A scan with a limit may read only a part. */
+  readonly asked?: RowRange;
   /** If set, the conflict test counts only these rows of the range. */
   readonly only?: SortedRows;
 }
 
-/** Returns the range of a scan, which may narrow it afterwards. */
-export const rangeOf = (
-  from: Uint8Array,
-  to: Uint8Array,
-): { from: Uint8Array; to: Uint8Array; readonly key: string } => ({
-  from,
-  to,
-  key: `${mapKeyOf(from)} ${mapKeyOf(to)}`,
-});
+const isBefore = (row: Uint8Array, end: Uint8Array): boolean =>
+  end.length === 0 || compareBytes(row, end) < 0;
+
+export const isInRange = (row: Uint8Array, { from, to }: RowRange): boolean =>
+  compareBytes(row, from) >= 0 && isBefore(row, to);
+
+export const overlap = (a: RowRange, b: RowRange): boolean =>
+  isBefore(a.from, b.to) && isBefore(b.from, a.to);
+
+/** Returns whether a range of the table may have entries of its indexes, which follow its records. */
+export const hasEntries = ({ current }: TableState, { to }: RowRange): boolean =>
+  current.indexes !== null && (to[0] ?? ENTRY_ROW_MARK) === ENTRY_ROW_MARK;
 
 /** Rows and ranges of one table. */
 export class RowSet extends RowKeys {
@@ -37,10 +41,7 @@ export class RowSet extends RowKeys {
   }
 
   hasInRange(row: Uint8Array): boolean {
-    return this.ranges.some(
-      ({ from, to }) =>
-        compareBytes(row, from) >= 0 && (to.length === 0 || compareBytes(row, to) < 0),
-    );
+    return this.ranges.some((range) => isInRange(row, range));
   }
 }
 

@@ -19,7 +19,7 @@ import { rowSetOf } from '../state/row_set.ts';
 import type { TableRows } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
 import { Attempt } from './attempt.ts';
-import type { CommitOutcome } from './attempt.ts';
+import type { CommitCheck, CommitOutcome } from './attempt.ts';
 import { dependsOn, hasWrites, readMember } from './group_member.ts';
 import type { Verdict } from './group_member.ts';
 
@@ -172,10 +172,10 @@ export class GroupCommit {
     const index = this.#at;
     const caller = { durability: this.#durability, replayMs: this.#snapshot.nowMs };
     const attempt = new Attempt(this.#engine, { ...REQUEST, durability, label, nonce }, caller);
-    const mayCommit = (): boolean => {
+    const mayCommit: CommitCheck = (parts) => {
       if (index === this.#at) this.#testFrom(index + 1);
       if (!turns.hasTurns) return true;
-      const keys = turns.findBlocking(attempt.written, this.#turns.own, NO_SCOPE);
+      const keys = turns.findBlocking(attempt.footprint(parts), this.#turns.own, NO_SCOPE);
       for (const key of keys) this.#turns.next.keys.add(key);
       return keys.length === 0;
     };

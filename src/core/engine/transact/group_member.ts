@@ -13,7 +13,7 @@ import { PackedReader, PackedWriter, malformedPacked } from '../../../base/mutat
 import type { CallerMutation } from '../../../base/mutation/index.ts';
 import { toRow } from '../../../base/model/index.ts';
 import type { HiddenPut } from '../../../base/model/index.ts';
-import { RowSet, rangeOf } from '../state/row_set.ts';
+import { RowSet } from '../state/row_set.ts';
 
 /** A group has at most so many members. It ends with the one that fills these bytes, and none is larger. */
 export const GROUP_MEMBERS_MAX = 128;
@@ -117,7 +117,7 @@ function readUse(input: PackedReader): Use {
   const use: Use = { tableId, read: new RowSet(), readsEntries: input.byte() > 0, writes: [] };
   for (let left = input.count(); left > 0; left--) use.read.add(toRow(input.bytes()));
   for (let left = input.count(); left > 0; left--)
-    use.read.ranges.push(rangeOf(input.bytes(), input.bytes()));
+    use.read.ranges.push({ from: input.bytes(), to: input.bytes() });
   for (let left = input.count(); left > 0; left--) use.writes.push(input.mutation());
   if (use.writes.some(needsNewestVersion)) throw malformedPacked('a delete of a version has no ts');
   return use;
