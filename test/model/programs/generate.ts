@@ -4,7 +4,16 @@
  */
 import { Choices } from './choices.ts';
 import { TOMB, bulkRow } from './program.ts';
-import type { Call, CallStep, Event, Flaw, ListsStep, Program, Range } from './program.ts';
+import type {
+  Call,
+  CallStep,
+  Event,
+  Flaw,
+  ListsStep,
+  Program,
+  QueueStep,
+  Range,
+} from './program.ts';
 import type { RowOperation, ScanStep, Step, Style, TransactStep, WorkStep } from './program.ts';
 import { weaken } from './weaken.ts';
 
@@ -57,6 +66,8 @@ class Generator extends Choices {
     }
     if (this.#has.lists) steps.splice(this.int(steps.length), 0, this.#lists());
     const splitAt = this.some(2, { splitAt: this.#row() });
+    if (this.oneIn(12) && !without.includes('queue'))
+      steps.splice(this.int(steps.length), 0, this.#queue());
     return { ...splitAt, steps };
   }
 
@@ -225,6 +236,12 @@ class Generator extends Choices {
       ...this.#style(),
       ...(!this.oneIn(4) && { handling }),
     };
+  }
+
+  #queue(): QueueStep {
+    const producer = { at: this.pick('head', 'tail'), ...this.some(2, { isPlain: true }) };
+    const by = this.pick('range', 'index');
+    return { kind: 'queue', by, workers: 1 + this.int(6), ...(!this.oneIn(3) && { producer }) };
   }
 
   #lists(): ListsStep {

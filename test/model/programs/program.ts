@@ -116,11 +116,21 @@ export interface ListsStep {
   events: Event[];
 }
 
+/** A slow worker takes the head of a queue in a table of its own, beside so many quick ones. */
+export interface QueueStep {
+  kind: 'queue';
+  by: 'range' | 'index';
+  workers: number;
+  /** With `isPlain`, it adds its jobs without a transaction. */
+  producer?: { at: 'head' | 'tail'; isPlain?: true };
+}
+
 export type Step =
   | CallStep
   | ScanStep
   | TransactStep
   | ListsStep
+  | QueueStep
   | { kind: 'event'; event: Event; unawaited?: true }
   /** Closes the connection without waiting for its calls, and restarts the store. */
   | { kind: 'reopen' };

@@ -32,6 +32,10 @@ describe.each(WAYS)('on %s', (way) => {
       }),
   );
 
+  test.each(['range', 'index'] as const)('a slow worker gets the head of a busy %s', (by) =>
+    runner.run({ steps: [{ kind: 'queue', by, workers: 3, producer: { at: 'tail' } }] }),
+  );
+
   // On a secondary, the split makes the work run again after the close has begun.
   test('a close waits for a prefix transaction whose region has split', () =>
     runner.run({

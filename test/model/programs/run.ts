@@ -15,6 +15,7 @@ import { scan } from './model.ts';
 import { expectList, showRow } from './outcomes.ts';
 import { FAMILIES, TOMB, uses } from './program.ts';
 import type { CallStep, Library, Program, Step } from './program.ts';
+import { runQueue } from './queue.ts';
 import { runScan } from './scans.ts';
 import { SITES, isShared } from './sites.ts';
 import type { Site, Way } from './sites.ts';
@@ -129,6 +130,8 @@ function runStep(context: Context, step: Step): Promise<unknown> | null {
       return runTransaction(context, step);
     case 'lists':
       return runLists(context, step);
+    case 'queue':
+      return runQueue(context, step);
     case 'reopen':
       return context.lastEvent.then(() => context.site.reopen());
     case 'event': {

@@ -2,7 +2,7 @@
 
 /** The optional members of program.ts, other than flags. */
 const OPTIONAL = new Set(
-  'flaw size only bulk times start stop limit whileBefore pageBytes overlapping handling label readerGap splitAt'.split(
+  'flaw size only bulk times start stop limit whileBefore pageBytes overlapping handling label readerGap splitAt producer'.split(
     ' ',
   ),
 );
