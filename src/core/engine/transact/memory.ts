@@ -22,7 +22,7 @@ export class TransactMemory {
   }
 
   /**
-   * Counts the bytes until `release`. Throws DoNotRetryIOException if the transaction alone would
+   * Counts the bytes until `release`, or gives negative ones back. Throws DoNotRetryIOException if the transaction alone would
    * exceed the budget, and RegionTooBusyException if all running ones together would.
    */
   take(bytes: number): void {
