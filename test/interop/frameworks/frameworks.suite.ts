@@ -12,11 +12,15 @@ import { RUNNERS, serviceFiles } from './service.ts';
 
 const FRAMEWORKS = {
   '@keyv/test-suite': '2.1.2',
+  'async-mutex': '0.6.0',
+  dataloader: '2.2.3',
   express: '5.3.0',
   'express-session': '1.19.0',
   jest: '30.5.2',
   keyv: '6.3.0',
   next: '16.5.3',
+  'p-limit': '7.3.3',
+  'p-queue': '10.0.0',
   react: '19.3.1',
   'react-dom': '19.3.1',
   vite: '8.4.6',
@@ -79,8 +83,8 @@ function writeNextRoutes(): void {
   for (const name of ['a', 'b']) write(`app/${name}/route.js`, route);
 }
 
-/** Starts a server and returns a function that counts a hit and checks that none was lost. */
-async function serve(argsFor: (port: string) => string[]) {
+/** Starts a server, and returns its address and a function that returns its output. */
+async function start(argsFor: (port: string) => string[]) {
   const probe = createServer().listen(0, '127.0.0.1');
   await once(probe, 'listening');
   const { port } = probe.address() as AddressInfo;
@@ -98,13 +102,19 @@ async function serve(argsFor: (port: string) => string[]) {
   let log = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (log += text));
   await vi.waitFor(() => expect(log).toMatch(/ready/i), PATIENCE);
+  return { origin: `http://127.0.0.1:${port}`, logOf: () => log };
+}
+
+/** Starts a server and returns a function that counts a hit and checks that none was lost. */
+async function serve(argsFor: (port: string) => string[]) {
+  const { origin, logOf } = await start(argsFor);
   let hits = 0;
   return async (route: string): Promise<number> => {
-    const response = await fetch(`http://127.0.0.1:${port}/${route}`);
-    expect(response.status, log).toBe(200);
+    const response = await fetch(`${origin}/${route}`);
+    expect(response.status, logOf()).toBe(200);
     const body = (await response.json()) as { version: number; hits: number };
     expect(body.hits).toBe(++hits);
-    expect(log).not.toContain('CellarWarning');
+    expect(logOf()).not.toContain('CellarWarning');
     return body.version;
   };
 }
@@ -128,6 +138,44 @@ test.each(['--turbopack', '--webpack'])('next build %s, then next start', async 
   const hit = await serve((port) => [NEXT, 'start', '-H', '127.0.0.1', '-p', port]);
   expect([await hit('a'), await hit('b')]).toEqual([1, 1]);
 });
+
+test.each(['--turbopack', '--webpack'])(
+  'a page and a route of %s share one connection',
+  async (bundler) => {
+    rmSync(path.join(app, '.next'), { recursive: true, force: true });
+    onTestFinished(() => rmSync(path.join(app, 'app'), { recursive: true }));
+    write(
+      'counter.js',
+      `import { DuplicateValueException, codecs, declareTable, open } from 'cellardb';
+    export async function hit() {
+      const db = await (globalThis.db ??= open('shared${bundler}'));
+      const indexes = { byNumber: { on: ['n'], unique: true } };
+      const visits = await declareTable(db, { name: 'visits', fields: { n: codecs.int }, indexes });
+      const n = (await visits.index('byNumber').count()) + 1;
+      await db.transact(async (tx) => visits.within(tx).put('v' + n, { n }));
+      const twice = await visits.put('twice', { n }).catch((error) => error);
+      const beside = await db.transact(async (tx) => visits.within(tx).put('late', await visits.get('v1'))).catch((error) => error);
+      return [n, twice instanceof DuplicateValueException, beside.mistake].join();
+    }`,
+    );
+    const head = `import { hit } from '../../counter.js'; export const dynamic = 'force-dynamic';`;
+    write(
+      'app/layout.js',
+      'export default ({ children }) => <html><body>{children}</body></html>;',
+    );
+    write('app/page/page.js', `${head} export default async () => <p>{await hit()}</p>;`);
+    write(
+      'app/route/route.js',
+      `${head} export const GET = async () => new Response(await hit());`,
+    );
+    await run(process.execPath, [NEXT, 'build', bundler]);
+    const { origin } = await start((port) => [NEXT, 'start', '-H', '127.0.0.1', '-p', port]);
+    for (const [i, name] of ['page', 'route', 'page'].entries())
+      expect(await (await fetch(`${origin}/${name}`)).text()).toContain(
+        `${i + 1},true,CELLAR_READ_BESIDE_TX`,
+      );
+  },
+);
 
 test.each([
   ['--turbopack', 'bundled', true],
@@ -173,6 +221,39 @@ test('vite reloads a module that has the store open', async () => {
     }).listen(Number(process.argv[2]), '127.0.0.1', () => console.log('ready'));`,
   );
   await editAndReload('vite-dev', await serve((port) => ['vite_server.mjs', port]));
+});
+
+test("queues keep their callers' calls apart from a transaction, and DataLoader does once it is bound", async () => {
+  write(
+    'queues.mjs',
+    `import { AsyncResource } from 'node:async_hooks';
+    import { setTimeout as sleep } from 'node:timers/promises';
+    import { Mutex } from 'async-mutex';
+    import { codecs, declareTable, open } from 'cellardb';
+    import DataLoader from 'dataloader';
+    import pLimit from 'p-limit';
+    import PQueue from 'p-queue';
+    const db = await open();
+    const users = await declareTable(db, { name: 'users', fields: { n: codecs.int } });
+    const runAll = (jobs) => Promise.all(jobs.map((job) => job()));
+    const [queue, mutex] = [new PQueue({ concurrency: 1 }), new Mutex()];
+    const loaders = [runAll, AsyncResource.bind(runAll)].map((batch) => new DataLoader(batch));
+    const ways = [(job) => queue.add(job), pLimit(1), (job) => mutex.runExclusive(job), ...loaders.map((one) => (job) => one.load(job))];
+    for (const queued of ways) {
+      const [begun, done] = [Promise.withResolvers(), Promise.withResolvers()];
+      const other = begun.promise.then(() => queued(() => users.get('bo'))).finally(done.resolve);
+      const own = db.transact(async (tx) => {
+        users.within(tx).put('ada', { n: 1 });
+        const rate = queued(() => sleep(5));
+        begun.resolve();
+        await Promise.all([rate, done.promise]);
+      });
+      console.log((await Promise.allSettled([own, other])).map(({ reason }) => reason?.mistake ?? 'done').join());
+    }`,
+  );
+  const [right, wrong] = ['done,done', 'CELLAR_READ_BESIDE_TX,CELLAR_READ_BESIDE_TX'];
+  const { stdout } = await run(process.execPath, ['queues.mjs']);
+  expect(stdout.trim().split('\n')).toEqual([right, right, right, wrong, right]);
 });
 
 test('y-leveldb loads a document of 14 MiB that was written edit by edit', async () => {
