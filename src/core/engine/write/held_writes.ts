@@ -1,5 +1,7 @@
 /** Plain writes that wait for the end of a transaction's turn, in the order of their calls. */
 import { invariant, toError } from '../../../io/index.ts';
+import type { Timers } from '../../../io/index.ts';
+import { TURN_LEASE_MS_MAX } from '../commit/turns.ts';
 import type { Turns } from '../commit/turns.ts';
 import { rowSetOf } from '../state/row_set.ts';
 import type { TableRows } from '../state/row_set.ts';
@@ -19,11 +21,13 @@ interface HeldWrite {
 
 export class HeldWrites {
   readonly #turns: Turns;
+  readonly #timers: Timers;
   #writes: HeldWrite[] = [];
   /** A write of several rows holds back the later writes of all of them. */
   readonly #rows: TableRows = new Map();
 
-  constructor(turns: Turns) {
+  constructor(turns: Turns, timers: Timers) {
+    this.#timers = timers;
     this.#turns = turns;
     turns.onRelease = () => this.#resume();
   }
@@ -49,7 +53,10 @@ export class HeldWrites {
     if (rows.every((row) => this.isFree(table, row))) return null;
     for (const row of rows) this.#turns.checkOwnWrite(table, row);
     return new Promise((resolve, reject) => {
+      // Turns that overlap in time could otherwise hold it back for longer than any one lasts.
+      const limit = this.#timers.after(TURN_LEASE_MS_MAX, () => this.#resume(true));
       const settle = (): void => {
+        limit.cancel();
         try {
           resolve(start());
         } catch (error) {
@@ -70,13 +77,13 @@ export class HeldWrites {
     for (const row of write.rows) rowSetOf(this.#rows, write.table).add(row);
   }
 
-  /** Starts the unblocked writes synchronously, so that no new write overtakes them. */
-  #resume(): void {
+  /** Starts the unblocked writes, or all, synchronously, so that no new write overtakes them. */
+  #resume(all: boolean = false): void {
     const writes = this.#writes;
     this.#writes = [];
     this.#rows.clear();
     for (const write of writes) {
-      if (write.rows.some((row) => this.#isHeld(write.table, row))) this.#keep(write);
+      if (!all && write.rows.some((row) => this.#isHeld(write.table, row))) this.#keep(write);
       else write.start();
     }
     invariant(!this.#turns.isIdle || this.#writes.length === 0, 'no write is held without a turn');
