@@ -88,10 +88,17 @@ export class Layer {
     const { layers, checks, mutex } = this.#stack;
     // The outermost hook runs first. A later reset would drop what an outer `beforeEach` writes.
     const isFirst = layers[0] === this;
-    if (isFirst || test.path !== null) checks.begin(test);
+    const isConcurrent = (isFirst || test.path !== null) && checks.begin(test);
     if (!isFirst) return;
     TESTING.add(this);
-    await mutex.run(() => layers.at(-1)!.#reset(test));
+    await mutex.run(async () => {
+      // Tests that only read share one reset.
+      if (isConcurrent) return checks.checkUnchanged();
+      await layers
+        .at(-1)!
+        .#reset(test)
+        .finally(() => checks.noteReset());
+    });
     const choices = layers.flatMap((layer) => layer.#options.retryTransactions ?? []);
     this.#db.engine.target.discardsFirstAttempts = choices.at(-1) ?? false;
   }

@@ -32,7 +32,7 @@ export interface ServerFixture {
 
 /**
  * Registers hooks that start a server before all tests, reset it before each to the state that
- * `setUp` left, and close it after all. The tests must not run concurrently.
+ * `setUp` left, and close it after all. Concurrent tests may only read.
  */
 export function serverFixture(hooks: TestHooks, options: ServerFixtureOptions = {}): ServerFixture {
   const { setUp, strict = false, ...given } = options;

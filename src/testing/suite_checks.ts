@@ -19,6 +19,8 @@ interface Accepted {
 export class SuiteChecks {
   readonly #db: RewindableStore;
   readonly #running = new Set<RunnerTest>();
+  readonly #concurrent = new WeakSet<RunnerTest>();
+  #stateAtReset = '';
   /** Null while a test may be running. */
   #accepted: Accepted | null = null;
 
@@ -40,22 +42,43 @@ export class SuiteChecks {
     return this.#accepted === null ? [] : [...this.#db.changedKnobs];
   }
 
-  /** Follows a test until its end. Throws if it overlaps any but its parents. */
-  begin(test: RunnerTest): void {
+  /**
+   * Follows a test until its end, and returns whether it overlaps any but its parents. The end of
+   * such a test throws as `checkUnchanged` does.
+   */
+  begin(test: RunnerTest): boolean {
     for (const other of this.#running) {
       // A runner may skip the hooks after a test that has timed out.
       if (other.path === null || other.context?.signal?.aborted) this.#running.delete(other);
-      else if (other.context !== test.context && !startsWith(parentsOf(test), other.path)) {
-        const text = "Tests of one fixture run concurrently, so each reset erases the others' rows";
-        throw mistakeError('CELLAR_CONCURRENT_TESTS', text);
-      }
+      else if (other.context !== test.context && !startsWith(parentsOf(test), other.path))
+        this.#concurrent.add(test).add(other);
     }
     this.#running.add(test);
     test.onEnd(async () => {
-      if (!this.#running.delete(test) || this.#running.size > 0) return;
+      if (!this.#running.has(test)) return;
       await this.#db.settled();
+      this.#running.delete(test);
       this.accept(test.path);
+      if (this.#concurrent.has(test)) this.checkUnchanged();
     });
+    return this.#concurrent.has(test);
+  }
+
+  /** Notes that the store has been reset for a test. */
+  noteReset(): void {
+    this.#stateAtReset = this.#readState();
+  }
+
+  /** Throws if a test has written, or has moved the clock, since `noteReset`. */
+  checkUnchanged(): void {
+    if (this.#readState() === this.#stateAtReset) return;
+    const text = 'Tests of one fixture run concurrently, and one has changed the store of all';
+    throw mistakeError('CELLAR_CONCURRENT_TESTS', text);
+  }
+
+  #readState(): string {
+    const { engine, testClock } = this.#db;
+    return `${engine.queue.commits} ${engine.catalog.version} ${testClock?.nowMs()}`;
   }
 
   /** Notes that a `beforeAll` or `afterAll` runs, so a test whose end was not reported is over. */

@@ -128,7 +128,7 @@ const TESTS = {
     });`,
   CELLAR_CONCURRENT_TESTS: `
     describe('at once', { concurrent: true, concurrency: true }, () => {
-      for (const name of ['one', 'two']) test(name, list);
+      for (const name of ['one', 'two']) test(name, async () => void (await register(name)));
     });`,
 };
 

@@ -149,14 +149,29 @@ test("a dropped seed throws before a fixture's first test, and later warns", asy
 });
 
 describe('tests', () => {
-  const { warnings } = logged();
+  const { store, warnings } = logged();
   let tries = 0;
   test.fails('that time out', () => new Promise(() => {}), 5);
   test('or are retried', { retry: 1 }, () => expect(++tries).toBe(2));
   test('do not overlap', () => expect(warnings()).toEqual([]));
-  // The second to begin fails, so the first must not end before that.
-  describe.concurrent('that are concurrent', () => {
-    test('begin', () => new Promise((resolve) => void setTimeout(resolve, 50)));
-    test.fails('are refused', () => expect(warnings()).toEqual([]));
+  /** Returns a function that resolves once two tests have called it. */
+  const meeting = () => {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    let calls = 0;
+    return () => (++calls === 2 && resolve(), promise);
+  };
+  test('write', () => put(store.db, 'left'));
+  describe.concurrent('that are concurrent and read', () => {
+    const meet = meeting();
+    test.for([1, 2])('share one reset: %i', async (_, { expect }) => {
+      await meet();
+      expect(await rowsOf(store.db)).toEqual(['seed']);
+    });
+  });
+  test('follow', () => put(store.db, 'left'));
+  describe.concurrent('that are concurrent, of which one writes', () => {
+    const [begun, written] = [meeting(), meeting()];
+    test.fails('fail', () => begun().then(() => put(store.db, 'a').then(written)));
+    test.fails('fail all', () => begun().then(written));
   });
 });
