@@ -4,7 +4,6 @@
  * caller's and still unchecked: malformed ones fail later. Functions throw
  * IllegalArgumentException.
  */
-import { isDate } from '../../io/index.ts';
 import { IllegalArgumentException, refuseOptions } from '../model/index.ts';
 import type { CheckedCall } from '../model/index.ts';
 import { DELETE_LISTS } from '../mutation/index.ts';
@@ -48,11 +47,11 @@ function checkDeleteSpec(call: CheckedCall, spec: unknown): void {
   if (!isObject(spec)) return;
   if (isFilledCollection(spec))
     throw new IllegalArgumentException('delete takes { columns: [...] }, not a Set or a Map');
-  if (isDate(spec) || typeof spec['then'] === 'function' || spec['size'] === 0) {
+  if (typeof spec['then'] === 'function' || spec['size'] === 0) {
     const { mistakes, operation, table } = call;
     if (!mistakes.isOwnCall) return;
     throw new IllegalArgumentException(
-      `The option spec of ${operation}${onTable(table)} is a Date, a promise or an empty collection, which would delete the whole row: write { ts } or { columns: [...] }`,
+      `The option spec of ${operation}${onTable(table)} is a promise or an empty collection, which would delete the whole row: write { ts } or { columns: [...] }`,
       { table },
     );
   }

@@ -135,7 +135,7 @@ export const OPTION_RULES: Readonly<Record<Operation, OptionRules>> = {
 /** As `checkOptions`, but an option that is undefined or null counts as absent. */
 function checkTaskOptions({ operation }: CheckedCall, given: unknown, rules: OptionRules): void {
   if (given === undefined) return;
-  if (typeof given !== 'object' || given === null || isTime(given))
+  if (typeof given !== 'object' || given === null)
     return checkOptions(given as object, rules, operation);
   refuseOptions(operation, given, Object.keys(rules));
   const options = given as Readonly<Record<string, unknown>>;

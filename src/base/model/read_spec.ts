@@ -19,6 +19,7 @@ import type { AsOf, Bytes, Column, ReadOptions, ScanOptions, TimeRange } from '.
 import {
   booleanOf,
   checkOptionNames,
+  requireObject,
   requireArray,
   shown,
   toArgumentBytes,
@@ -182,7 +183,7 @@ export const preparedSpecOf = (columns: readonly Column[]): ReadSpec | undefined
 /** The spec of a get, exists or getMany. */
 export function normalizeRead(options: ReadOptions | undefined): ReadSpec {
   if (options === undefined) return READ_DEFAULT;
-  requireObject(options, 'read');
+  requireObject(options, 'Options of read');
   const prepared = options.columns && PREPARED.get(options.columns);
   if (prepared && isPlainObject(options) && Object.keys(options).length === 1) return prepared;
   checkOptionNames(options, READ_NAMES, 'a read');
@@ -194,7 +195,7 @@ export function normalizeScan(
   options: (ExportScanOptions & EntryScanOptions) | undefined,
 ): ScanSpec {
   const given = options ?? {};
-  requireObject(given, 'scan');
+  requireObject(given, 'Options of scan');
   checkOptionNames(given, SCAN_NAMES, 'a scan');
   const read = readSpec(given);
   const raw = booleanOf('raw', given.raw, false);
@@ -260,7 +261,6 @@ export function scanSpecOf(read: ReadSpec, rows: Omit<ScanSpec, keyof ReadSpec>)
 /** A time range in halves. `what` names it in errors. HBase: TimeRange. */
 export function toTimeRange(range: TimeRange | undefined, what: string): TimeRangeSpec {
   if (range === undefined) return ALL_TIME;
-  requireObject(range, what);
   checkOptionNames(range, RANGE_NAMES, what);
   const { min: from = 0, max: to } = range;
   // The way through bigints makes a dozen objects.
@@ -345,7 +345,7 @@ function mainTimeRange(options: ReadOptions): TimeRangeSpec {
 
 function rangesOf(ranges: ReadOptions['familyTimeRanges']): ReadonlyMap<string, TimeRangeSpec> {
   if (ranges === undefined) return NO_RANGES;
-  requireObject(ranges, 'familyTimeRanges');
+  requireObject(ranges, 'Options of familyTimeRanges');
   const specs = new Map<string, TimeRangeSpec>();
   for (const [family, range] of Object.entries(ranges)) {
     checkFamilyName(family);
@@ -504,12 +504,6 @@ function filterOf(filter: FilterInput | undefined): FilterInput | null {
   throw new IllegalArgumentException(
     `filter must be a filter, its text or a function that makes one, not ${shown(filter)}`,
   );
-}
-
-function requireObject(value: unknown, what: string): void {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new IllegalArgumentException(`Options of ${what} must be an object, not ${shown(value)}`);
-  }
 }
 
 const FIRST_CELL: ReadSpec = { ...READ_DEFAULT, storeLimit: 1 };

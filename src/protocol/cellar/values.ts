@@ -14,6 +14,8 @@ import {
   TYPE_NAMES,
   TransactionException,
   XaException,
+  isTimeValue,
+  requireObject,
   shown,
 } from '../../base/model/index.ts';
 import { hiddenMembersOf, withHiddenMembers } from '../../base/model/argument_copy.ts';
@@ -156,6 +158,8 @@ function writeObject(
   if (ArrayBuffer.isView(value)) {
     throw new IllegalArgumentException(`bytes must be a Uint8Array, not ${value.constructor.name}`);
   }
+  // The other end would take its getters for options.
+  if (withGetters && isTimeValue(value)) requireObject(value, 'An argument');
   const hidden = withGetters ? hiddenMembersOf(value) : null;
   if (hidden !== null) return writeList(writer, INSTANCE, [{ ...value }, hidden], depth, true);
   writer.begin(OBJECT);

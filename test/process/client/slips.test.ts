@@ -473,7 +473,7 @@ describe.each(KINDS)('%s', (kind) => {
     for (const [name, call] of entriesFor(kind, WIDENED)) {
       const before = await stateOf(lenient);
       expect((await failureOf(() => call(lenient)))?.message, name).toMatch(
-        /option \w+ of .* would/,
+        name === 'table: a time' ? 'not a Date' : /option \w+ of .* would/,
       );
       expect(await stateOf(lenient), name).toEqual(before);
     }
