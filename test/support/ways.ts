@@ -1,5 +1,6 @@
 /** One store with table `t`, reached in each of the ways that a program can reach it. */
 import { onTestFinished } from 'vitest';
+import { BackendTable } from '../../src/base/calls/index.ts';
 import { connect, open, openShared, startServer } from '../../src/index.ts';
 import { memoryEnv } from '../../src/io/index.ts';
 import { scratchFolder } from './processes.ts';
@@ -34,3 +35,11 @@ export const outcomeOf = (promise: Promise<unknown>): Promise<string> =>
     () => 'done',
     (error) => error.code ?? error.name,
   );
+
+/** Returns the target of a transaction on the first region of a table, which may be typed. */
+export const firstRegion = async (table) => ({
+  region: (await BackendTable.own(table.raw ?? table).backend.regions())[0].encodedName,
+});
+
+/** Runs a transaction on the table's first region. */
+export const transactRegion = async (table, work) => table.transact(await firstRegion(table), work);

@@ -74,7 +74,8 @@ const CASES = {
   'scan of 200,000 rows that matches none': () => scan(rows, valueIs('x')),
   'scan that matches the first row only': () =>
     scan(rows, `RowFilter(=,'binary:${rowOf(0)}') OR ValueFilter(=,'binary:x')`),
-  'the same in a transaction': () => rows.transact('', (tx) => tx.scan({ filter: valueIs('x') })),
+  'the same in a transaction': () =>
+    client.transact((tx) => tx.table('rows').scan({ filter: valueIs('x') })),
   'scan over 200,000 delete markers': () => markers.scan().toArray(),
   'count of 200,000 rows': () => rows.count(),
   'aggregate over 200,000 rows': () => call(request('ExecService', regionField(region), rowCount)),

@@ -106,8 +106,7 @@ function checkUpperEnd(scope: PrefixScope, { spec, hasPrefix }: TransactScan): v
   const { table, target, bounds, keyed } = scope;
   const { startKey, endKey } = bounds;
   const { from, to } = spec;
-  // An empty target names the first region, and is no prefix.
-  if (!('region' in target) && target.length > 0) {
+  if (!('region' in target)) {
     const next = compareBytes(from, endKey) > 0 ? from : endKey;
     const isWanted = endKey.length > 0 && (to.length === 0 || compareBytes(next, to) < 0);
     if (isWanted && equalBytes(next.subarray(0, target.length), target)) {

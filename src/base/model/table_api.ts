@@ -516,7 +516,7 @@ export interface Table extends PortableTable {
 /**
  * The rows of `table.transact`. `{ prefix }` covers exactly the rows that begin with it. A row or
  * a bare prefix also covers its tenant under the table's split policy. `{ region }` covers the region
- * of this encoded or full name.
+ * of this encoded or full name. An empty row or prefix is refused.
  */
 export type TransactTarget = { readonly prefix: Bytes } | Bytes | { readonly region: string };
 

@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../../src/index.ts';
 import { startCluster } from './cluster.ts';
+import { transactRegion } from '../../support/ways.ts';
 
 test('an HBase that ignores conditions is refused before any write', async () => {
   const cluster = await startCluster(1, [], { HBASE_VERSION: '2.4.1' });
@@ -21,7 +22,7 @@ test('an HBase that ignores conditions is refused before any write', async () =>
   const work = async (tx) => {
     if (!(await tx.exists('a', { columns: ['f:q'] }))) tx.put('b', values);
   };
-  await expect(table.transact('', work)).rejects.toMatchObject(refusal);
+  await expect(transactRegion(table, work)).rejects.toMatchObject(refusal);
   expect(await table.count()).toBe(0);
   await table.mutateRows(['a', 'b'].map((put) => ({ put, values })));
   expect(await table.count()).toBe(2);

@@ -1,7 +1,7 @@
 /** A transaction is all or nothing, however its work treats the promises of its operations. */
 import { describe, expect, test } from 'vitest';
 import { outsideWork } from '../../../src/base/calls/index.ts';
-import { WAYS, outcomeOf, reach } from '../../support/ways.ts';
+import { WAYS, outcomeOf, reach, firstRegion, transactRegion } from '../../support/ways.ts';
 
 const ONE = { 'f:n': 1n };
 const ignore = () => undefined;
@@ -36,7 +36,7 @@ describe.each([...WAYS, 'native'] as const)('%s', (way) => {
           await treat(() => fail(tx));
           tx.put(`${prefix}credit`, ONE);
         };
-        const seen = [await outcomeOf(table.transact('', work)), await table.count({ prefix })];
+        const seen = [await outcomeOf(transactRegion(table, work)), await table.count({ prefix })];
         expect(seen, prefix).toEqual(commits ? ['done', 2] : [code, 0]);
       }
     }
@@ -45,7 +45,7 @@ describe.each([...WAYS, 'native'] as const)('%s', (way) => {
   test('an error in a callback of an operation aborts the whole', async () => {
     const table = (await reach(way)).table('t');
     const work = async (tx) => void tx.increment('debit', ONE).then(() => tx.put('', ONE));
-    expect(await outcomeOf(table.transact('', work))).toBe('IllegalArgumentException');
+    expect(await outcomeOf(transactRegion(table, work))).toBe('IllegalArgumentException');
     expect(await table.count()).toBe(0);
   });
 
@@ -53,7 +53,7 @@ describe.each([...WAYS, 'native'] as const)('%s', (way) => {
     const db = await reach(way);
     const seen = [];
     const read = (tx) => tx.get('a', { columns: ['f:n'] }).then((row) => row?.int64('f:n'));
-    await db.table('t').transact('', async (tx) => {
+    await transactRegion(db.table('t'), async (tx) => {
       seen.push(read(tx), tx.increment('a', ONE), read(tx));
       tx.put('a', { 'f:n': 100n });
       seen.push(tx.increment('a', ONE));
@@ -62,7 +62,7 @@ describe.each([...WAYS, 'native'] as const)('%s', (way) => {
       })();
     });
     expect(await Promise.all(seen)).toEqual([undefined, ONE, 1n, { 'f:n': 101n }]);
-    const last = db.table('t').transact('', async (tx) => {
+    const last = db.table('t').transact(await firstRegion(db.table('t')), async (tx) => {
       await new Promise(setImmediate);
       return [await read(tx), await tx.increment('b', ONE)];
     });

@@ -7,6 +7,7 @@ import { ttlOfTags } from '../../../src/base/mutation/index.ts';
 import { BACKENDS, HBASE_URL, dropAll, uniqueName } from '../../support/backends.ts';
 import { TARGETS } from '../../support/cli_targets.ts';
 import { TIMEOUT, sides } from '../../support/migration.ts';
+import { transactRegion } from '../../support/ways.ts';
 
 const { int, long, text } = codecs;
 const fields = {
@@ -103,7 +104,7 @@ describe.for(BACKENDS)('$name', { ...TIMEOUT, concurrent: true }, (backend) => {
     await using store = await start();
     const table = await store.declare(LONG);
     await table.put('b', WHOLE);
-    await table.transact('', async (tx) => {
+    await transactRegion(table, async (tx) => {
       tx.put('a', WHOLE);
       tx.put('a', { user: 'bo' });
       tx.delete('b');

@@ -8,6 +8,7 @@ import { SessionResources } from '../../../src/server/cellar/session_resources.t
 import { DrivenTransaction } from '../../../src/server/cellar/transact.ts';
 import { BACKENDS } from '../../support/backends.ts';
 import { proxiedServer } from '../../support/proxy.ts';
+import { transactRegion } from '../../support/ways.ts';
 
 const VALUES = { 'f:q': 'v' };
 
@@ -192,12 +193,12 @@ describe('work that starts before its begin is answered', () => {
     const { db, store } = await warmed();
     await store.admin.createTable({ name: 'u', families: ['f'] });
     await store.admin.split('t', 'c');
-    expect((await db.table('t').transact('', async (tx) => tx.put('b', VALUES))).attempts).toBe(1);
+    expect((await db.table('t').transact('b', async (tx) => tx.put('b', VALUES))).attempts).toBe(1);
   });
 
   test('can catch the refusal of a row or a scan of another region', async () => {
     const { db, store } = await warmed();
-    const { value } = await db.table('t').transact('', async (tx) => {
+    const { value } = await db.table('t').transact('a', async (tx) => {
       tx.put('a', VALUES);
       try {
         return tx.put('z', VALUES);
@@ -219,10 +220,10 @@ describe('work that starts before its begin is answered', () => {
     await store.admin.split('u', 'm');
     // With a filter, the client counts the records, and the server does not know the limit.
     const range = { stop: 'zz', filter: 'PageFilter(9)' };
-    const scan = (limit) => table.transact('', (tx) => tx.scan({ ...range, limit }));
+    const scan = (limit) => transactRegion(table, (tx) => tx.scan({ ...range, limit }));
     for (let i = 0; i < 2; i++) expect((await scan(2)).value).toHaveLength(2);
     const errors = [];
-    await table.transact('', (tx) =>
+    await transactRegion(table, (tx) =>
       tx.scan({ ...range, limit: 2 }).catch((one) => errors.push(one)),
     );
     expect(errors).toEqual([]);
@@ -263,10 +264,10 @@ describe('work that starts before its begin is answered', () => {
     await store.admin.disableTable('t');
     const codes = [];
     const work = async (tx) => {
-      for (const row of 'ab') await tx.get(row).catch(({ code }) => codes.push(code));
+      for (const row of ['a', 'a1']) await tx.get(row).catch(({ code }) => codes.push(code));
     };
     const code = 'TableNotEnabledException';
-    await expect(db.table('t').transact('', work)).rejects.toMatchObject({ code });
+    await expect(db.table('t').transact('a', work)).rejects.toMatchObject({ code });
     expect(codes).toEqual([code, code]);
   });
 

@@ -4,6 +4,7 @@ import { connect, open, startServer } from '../../../src/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { Operation } from '../../../src/client/rpc/session.ts';
 import { FrameOutput } from '../../../src/server/rpc/frame_output.ts';
+import { transactRegion } from '../../support/ways.ts';
 
 const MIB = 1024 * 1024;
 const ROW_BYTES = MIB / 2;
@@ -45,7 +46,7 @@ test.each([
 ])('%s of 20 MiB come in several responses', async (_, read) => {
   const table = await start();
   const work = (tx) => Promise.all(KEYS.map((key) => read(tx, key)));
-  const [{ value }, largest] = await measure(() => table.transact('', work));
+  const [{ value }, largest] = await measure(() => transactRegion(table, work));
   expect(value).toEqual([...KEYS.keys()]);
   expect(largest).toBeLessThan(8 * MIB);
 });
@@ -61,7 +62,7 @@ test('operations keep their order and run once, although responses end between t
       tx.increment('n', { 'f:n': 1 }).then((sums) => Number(sums['f:n'])),
     ]);
   };
-  const { value } = await table.transact('', async (tx) => {
+  const { value } = await transactRegion(table, async (tx) => {
     const steps = KEYS.slice(0, 30).map((key) => step(tx, key));
     // The others begin while most of those still wait.
     await steps[0];
@@ -73,12 +74,12 @@ test('operations keep their order and run once, although responses end between t
 
 test('transactions share the request memory, and release it', async () => {
   const table = await start(2 * MIB);
-  const run = () => Promise.all([1, 2, 3].map(() => table.transact('', readAll)));
+  const run = () => Promise.all([1, 2, 3].map(() => transactRegion(table, readAll)));
   const [results, largest] = await measure(run);
   for (const { value } of results) expect(value).toEqual([...KEYS.keys()]);
   expect(largest).toBeLessThan(4 * MIB);
   using calls = vi.spyOn(Operation.prototype, 'call');
-  await table.transact('', (tx) => Promise.all([tx.get(KEYS[0]), tx.get(KEYS[1]), tx.get('a')]));
+  await table.transact('r', (tx) => Promise.all([tx.get(KEYS[0]), tx.get(KEYS[1]), tx.get('r')]));
   expect(calls).toHaveBeenCalledTimes(2);
 });
 
@@ -86,7 +87,7 @@ test('a thousand small reads take one call, also with little request memory', as
   const table = await start(MIB);
   await table.put('a', { 'f:q': 'v' });
   using calls = vi.spyOn(Operation.prototype, 'call');
-  await table.transact('', async (tx) => {
+  await table.transact('a', async (tx) => {
     await tx.exists('a');
     await Promise.all(Array.from({ length: 1000 }, () => tx.get('a')));
   });

@@ -13,6 +13,7 @@ import { scratchFolder } from '../../support/processes.ts';
 import { ThriftClient } from '../../unit/server/gateway/thrift/client.ts';
 import { FrameClient } from '../../unit/server/rpc/frame_client.ts';
 import { nextScan, openScan, scanAnswer } from '../../unit/server/rpc/messages.ts';
+import { transactRegion } from '../../support/ways.ts';
 
 const MIB = 1024 * 1024;
 const until = (check) => vi.waitFor(check, { timeout: 20_000, interval: 5 });
@@ -60,7 +61,7 @@ describe('read-ahead', () => {
     await at.table.count();
     await at.table.scan({ limit: 2000 }).toArray();
     await at.table.scan({ reversed: true }).toArray();
-    await at.table.transact('', (tx) => tx.scan());
+    await transactRegion(at.table, (tx) => tx.scan());
     const overtaken = at.table.scan({ maxResultSizeBytes: MIB / 2 });
     await overtaken.nextBatch(500);
     await at.connection.admin.compact('t', { major: true });

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { openToolTable } from '../../../src/records/index.ts';
 import { codecs, declareTable, mapOf, required } from '../../../src/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
-import { WAYS, reach } from '../../support/ways.ts';
+import { WAYS, reach, transactRegion } from '../../support/ways.ts';
 
 const { text } = codecs;
 const FULL = { plan: required(text), note: text };
@@ -31,7 +31,7 @@ const CREATIONS = [
     (t) => t.batch([{ replace: 'new', values: { note: 'n' } }], { throwOnError: true }),
     { note: text },
   ],
-  [(t) => t.transact('', async (tx) => tx.put('new', { m: { k: 'v' } })), { m: mapOf(text) }],
+  [(t) => transactRegion(t, async (tx) => tx.put('new', { m: { k: 'v' } })), { m: mapOf(text) }],
   [(t) => t.increment('new', { n: 1 }), { n: codecs.long }],
 ];
 

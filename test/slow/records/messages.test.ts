@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { outsideWork } from '../../../src/base/calls/index.ts';
 import { codecs, declareTable, mapOf, orderedKey, required } from '../../../src/index.ts';
 import { IllegalArgumentException } from '../../../src/index.ts';
-import { WAYS, reach, reachStore } from '../../support/ways.ts';
+import { WAYS, reach, reachStore, transactRegion } from '../../support/ways.ts';
 
 const key = orderedKey('text', 'int');
 const [BOB, ANN, ZED] = [
@@ -77,14 +77,14 @@ describe.each(['open', 'shared', 'connect', 'native'] as const)('%s', (way) => {
     const region = '(from the start up to [zed])';
     const calls = [
       [() => t.mutateRows([{ delete: BOB }, { delete: ZED }]), region, '[zed, 2]'],
-      [() => t.transact([], (tx) => tx.put(ZED, ONE)), region, '[zed, 2]'],
+      [() => transactRegion(t, (tx) => tx.put(ZED, ONE)), region, '[zed, 2]'],
     ];
-    const scan = () => t.transact([], (tx) => tx.count({ start: BOB, stop: ZED }));
+    const scan = () => transactRegion(t, (tx) => tx.count({ start: BOB, stop: ZED }));
     if (way === 'native') calls.push([scan, 'not available']);
     else
       calls.push(
         [scan, region, '[zed, 2]'],
-        [() => t.transact([], (tx) => tx.get(ZED)), region, '[zed, 2]'],
+        [() => transactRegion(t, (tx) => tx.get(ZED)), region, '[zed, 2]'],
       );
     expect(await unreadable(calls)).toEqual([]);
   });

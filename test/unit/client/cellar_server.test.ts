@@ -4,6 +4,7 @@ import { connect } from '../../../src/client/index.ts';
 import type { ConnectOptions } from '../../../src/client/index.ts';
 import { TransactionException, startServer } from '../../../src/index.ts';
 import { proxiedServer } from '../../support/proxy.ts';
+import { transactRegion } from '../../support/ways.ts';
 
 async function connectToCellar(url: string, options?: ConnectOptions) {
   const db = await connect(url, options);
@@ -64,12 +65,12 @@ test('a transaction commits nothing after a bad write or a lost connection', asy
   await using proxy = await proxiedServer();
   await using db = await connectToCellar(proxy.url);
   const table = db.table('t');
-  const bad = table.transact('', async (tx) => {
+  const bad = transactRegion(table, async (tx) => {
     tx.put('a', { 'f:a': '1' });
     tx.put('b', { 'nope:a': '1' });
   });
   await expect(bad).rejects.toMatchObject({ code: 'NoSuchColumnFamilyException' });
-  const lost = table.transact('', async (tx) => {
+  const lost = transactRegion(table, async (tx) => {
     tx.put('a', { 'f:a': '1' });
     // The first read travels with the begin, which is repeated.
     await tx.get('b');

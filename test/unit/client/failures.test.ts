@@ -5,6 +5,7 @@ import { connect, parseClusterUrl } from '../../../src/client/index.ts';
 import { throttleMs } from '../../../src/client/rpc/session.ts';
 import { startServer } from '../../../src/index.ts';
 import { listen, proxiedServer } from '../../support/proxy.ts';
+import { transactRegion } from '../../support/ways.ts';
 
 const failsWith = (work: Promise<unknown>, code: string, text = /./) =>
   expect(work).rejects.toMatchObject({ code, message: expect.stringMatching(text) });
@@ -128,8 +129,8 @@ test('what HBase cannot do is refused with one error', async () => {
     // @ts-expect-error As above.
     () => table.put('a', { 'f:a': '' }, { nonce: { group: 1n, nonce: 1n } }),
     // @ts-expect-error As above.
-    () => table.transact('', (tx) => tx.scan()),
-    () => table.transact('', async (tx) => tx.put('b', { 'f:a': String(await tx.exists('a')) })),
+    () => transactRegion(table, (tx) => tx.scan()),
+    () => transactRegion(table, async (tx) => tx.put('b', { 'f:a': String(await tx.exists('a')) })),
     () => table.count({ filter: () => ({}) as never }),
   ];
   for (const refusal of refusals) await failsWith(refusal(), 'UnsupportedOperationException');

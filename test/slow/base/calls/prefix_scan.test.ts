@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { codecs, declareTable, orderedKey, required, typedTable } from '../../../../src/index.ts';
 import type { Table } from '../../../../src/index.ts';
-import { WAYS, outcomeOf, reach } from '../../../support/ways.ts';
+import { WAYS, outcomeOf, reach, transactRegion } from '../../../support/ways.ts';
 
 const REFUSED = 'WrongRegionException';
 const COLUMNS = { 'f:q': codecs.text };
@@ -128,7 +128,7 @@ test('a typed scan may stop before the first part with which the next region beg
   for (const prefix of ['b', 'c']) await table.put([prefix, 1], { name: prefix });
   // DelimitedKeyPrefixRegionSplitPolicy cuts a key before its delimiter.
   await db.admin.split('bank', key.prefix(['c']).subarray(0, -1));
-  const { value } = await table.transact([], (tx) =>
+  const { value } = await transactRegion(table, (tx) =>
     Promise.all([
       tx.count({ start: ['b'], stop: ['c'] }),
       tx.count({ start: ['c'], startInclusive: false, reversed: true }),

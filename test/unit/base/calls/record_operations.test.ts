@@ -1,7 +1,7 @@
 /** The typed operations of a transaction give what the same untyped ones would, on every connection. */
 import { expect, test, vi } from 'vitest';
 import { codecs, declareTable, required } from '../../../../src/index.ts';
-import { outcomeOf, reach } from '../../../support/ways.ts';
+import { outcomeOf, reach, transactRegion } from '../../../support/ways.ts';
 
 const NOT_FOUND = 'RecordNotFoundException';
 const FIELDS = { name: required(codecs.text), note: codecs.text, hits: codecs.long };
@@ -40,7 +40,7 @@ test('a put that the table cannot take throws at its call', async () => {
   const db = await reach('open');
   const users = await declare(db);
   await db.admin.split('users', 'm');
-  await users.transact('', async (tx) => {
+  await transactRegion(users, async (tx) => {
     expect(() => tx.put('z', { name: 'Zoe' })).toThrow('out of range');
     expect(() => tx.put('a', { name: 'é'.repeat(6_000_000) })).toThrow('exceeds limit');
     const row = Buffer.from('b');
@@ -71,7 +71,7 @@ test('a write wins over a cell of a file that is ahead of the clock, if it has r
   await users.raw.put('ada', { 'd:name': 'Ada', 'd:hits': 1n }, { ts });
   await users.raw.put('bob', { 'd:name': 'Bob', 'd:hits': 1n }, { ts });
   await db.admin.flush('users');
-  await users.transact('', async (tx) => {
+  await transactRegion(users, async (tx) => {
     await tx.get('ada');
     await tx.update('ada', { name: 'Ada L.' });
     await tx.increment('bob', { hits: 2 });

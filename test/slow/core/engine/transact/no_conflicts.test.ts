@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { codecs, declareTable, required } from '../../../../../src/index.ts';
 import { onStore } from '../../../../support/transactions.ts';
-import { reach } from '../../../../support/ways.ts';
+import { reach, firstRegion } from '../../../../support/ways.ts';
 
 /** More than the milliseconds by which a row may lead the clock, so that some commits wait for it. */
 const COUNT = 100;
@@ -32,11 +32,12 @@ async function payAtOnce(db, kind) {
     tx.put(`entry ${i}`, { ref: `order ${i}`, balance });
     return Number(balance);
   };
+  const region = await firstRegion(table);
   const results = await Promise.all(
     Array.from({ length: COUNT }, (_, i) =>
       i % 2 === 0
         ? db.transact((tx) => pay(table.within(tx), i))
-        : table.transact('', (tx) => pay(tx, i)),
+        : table.transact(region, (tx) => pay(tx, i)),
     ),
   );
   expect(results.map(({ value, attempts }) => [value, attempts])).toEqual(

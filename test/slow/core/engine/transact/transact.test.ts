@@ -9,6 +9,7 @@ import {
   WrongRegionException,
 } from '../../../../../src/base/model/index.ts';
 import type { GroupTransaction, Table } from '../../../../../src/base/model/index.ts';
+import { transactRegion } from '../../../../support/ways.ts';
 
 const run = (
   seed: number,
@@ -73,7 +74,7 @@ describe('transact', () => {
   test('is of one region; other rows are refused by name', async () => {
     await run(2, async (connection, table) => {
       let works = 0;
-      const crossing = table.transact('', async (tx) => {
+      const crossing = transactRegion(table, async (tx) => {
         works++;
         tx.put('b', { 'f:q': '1' });
         tx.put('zoo', { 'f:q': '1' });
@@ -110,7 +111,7 @@ describe('transact', () => {
       ];
       for (const [read, meddle] of meddlers) {
         let works = 0;
-        const { attempts } = await table.transact('', async (tx) => {
+        const { attempts } = await transactRegion(table, async (tx) => {
           await read(tx);
           if (works++ === 0) await outsideWork(() => meddle());
           tx.put('a1', { 'f:done': String(works) });
@@ -118,7 +119,7 @@ describe('transact', () => {
         expect([attempts, works]).toEqual([2, 2]);
       }
       // What was not read may change.
-      const { attempts } = await table.transact('', async (tx) => {
+      const { attempts } = await transactRegion(table, async (tx) => {
         await tx.get('a1');
         await outsideWork(() => table.put('a0', { 'f:q': '1' }));
         await connection.admin.split('t', 'a2');
