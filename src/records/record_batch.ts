@@ -69,7 +69,7 @@ function toStep(
   });
   requireObject(one, 'An operation');
   if ('put' in one) {
-    checkTypedTs(table, one.options);
+    checkTypedTs(table, one.options, records.lifeMs);
     const values = writes.putting(one.values);
     return step({ put: schema.row(one.put), values, options: writes.putOptions(one.options) });
   }
@@ -87,7 +87,7 @@ function toStep(
     return step({ delete: schema.row(one.delete), spec: writes.deleteSpec(one.spec) });
   }
   if ('increment' in one) {
-    checkTypedTs(table, one.options);
+    checkTypedTs(table, one.options, records.lifeMs);
     const options = writes.options(exactly(one.options));
     const [row, amounts] = [schema.row(one.increment), writes.amounts(one.amounts, options)];
     const plain = step({ increment: row, amounts, options });

@@ -14,7 +14,7 @@ import {
 import { splitColumn, toValueBytes } from '../base/model/index.ts';
 import type { Cell, CellInput, DeleteSpec, FieldType, PortableTable } from '../base/model/index.ts';
 import type { MutationOptions, SavedTypes, ValueType } from '../base/model/index.ts';
-import { erasingTtl } from '../base/mutation/index.ts';
+import { erasingTtl, typedPut } from '../base/mutation/index.ts';
 import { columnOfSavedName } from './record_presence.ts';
 import { toOwnTable } from './own_table.ts';
 import { checkTypedTs, checkTypedTtl } from './typed_times.ts';
@@ -93,12 +93,11 @@ export class RecordCheck {
       checkTypedTtl(needs, isGiven);
   }
 
-  /** Returns the options of a put, so that no overwritten value of a field outlasts its `ttl`. */
+  /** Returns the options of a put. If it has a declared field, they are those of a typed table's. */
   putOptions(cells: readonly CellName[], options: MutationOptions): MutationOptions {
     const { ttl } = options;
-    if (ttl === undefined || !this.#declaredOf(cells).some((one) => this.#expiresAlone(one)))
-      return options;
-    return { ...options, ttl: erasingTtl(ttl) };
+    if (!this.#declaredOf(cells).some((one) => this.#expiresAlone(one))) return options;
+    return typedPut(ttl === undefined ? options : { ...options, ttl: erasingTtl(ttl) });
   }
 
   #declaredOf(cells: readonly CellName[]): CheckedColumn[] {

@@ -7,7 +7,7 @@
 import { andThen } from '../../io/index.ts';
 import type { Bytes, Mutation, ReadSpec, Result } from '../model/index.ts';
 import type { RankedRecord } from '../model/saved_types/record_encoder.ts';
-import { ownRow } from '../mutation/index.ts';
+import { ONLY_TYPED, ownRow } from '../mutation/index.ts';
 import { RowKeys } from './row_keys.ts';
 import { TableOperations, toSum } from './table_operations.ts';
 import { allOf, findsRecord } from './transaction_backend.ts';
@@ -96,7 +96,11 @@ export class RecordOperations extends TableOperations {
   #preparePut(row: Uint8Array, record: RankedRecord): () => void {
     const write = this.backend.prepareRecord?.(row, record) ?? null;
     if (write !== null) return write;
-    const mutation = this.checkedWrite({ put: row, values: record.toValues() });
+    const mutation = this.checkedWrite({
+      put: row,
+      values: record.toValues(),
+      options: ONLY_TYPED,
+    });
     return () => this.backend.write(mutation);
   }
 

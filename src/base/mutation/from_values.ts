@@ -43,6 +43,7 @@ import { toDurability } from './durability.ts';
 import { MUTATE_APPEND, MUTATE_DELETE, MUTATE_INCREMENT, MUTATE_PUT } from './mutation.ts';
 import type { CallerCondition, CallerMutation, MutateType } from './mutation.ts';
 import { ttlTags } from './tags.ts';
+import { isTypedPut } from './typed_puts.ts';
 import {
   addAppendCells,
   addDeleteCells,
@@ -253,6 +254,7 @@ class CellList implements CellSink {
       durability: toDurability(options?.durability),
       ttlMs: hasOneTtl ? this.#ttlMs : 0,
       erases: this.#ttlMs > 0 && isErasingTtl(options?.ttl),
+      isTyped: isTypedPut(options),
       timeRange: isDelta ? toTimeRange(options?.timeRange, 'timeRange') : ALL_TIME,
       returnResults: options?.returnResults !== false,
       isExact: isExact(options),

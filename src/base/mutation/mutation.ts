@@ -52,6 +52,8 @@ export interface ByteMutation {
   readonly ttlMs: number;
   /** The TTL was given as an `ErasingTtl`. */
   readonly erases?: boolean;
+  /** A put with the option of `typedPut`. */
+  readonly isTyped?: boolean;
   /** Of increments and appends: which old values count. */
   readonly timeRange: TimeRangeSpec;
   readonly returnResults: boolean;

@@ -39,6 +39,7 @@ import type {
   Value,
   Values,
 } from '../model/index.ts';
+import { ONLY_TYPED } from './typed_puts.ts';
 
 /** Receives the cells of one mutation. */
 export interface CellSink {
@@ -60,7 +61,7 @@ const DELTA_OPTIONS: ReadonlySet<string> = new Set([
   'timeRange',
 ]);
 const INCREMENT_OPTIONS: ReadonlySet<string> = new Set([...DELTA_OPTIONS, 'isExact']);
-const PUT_OPTIONS: ReadonlySet<string> = new Set([...DELTA_OPTIONS, 'onHidden']);
+const PUT_OPTIONS: ReadonlySet<string> = new Set([...DELTA_OPTIONS, 'onHidden', 'isTyped']);
 const CELL_MEMBERS: ReadonlySet<string> = new Set(['family', 'qualifier', 'value', 'ts', 'ttl']);
 const AMOUNT_MEMBERS: ReadonlySet<string> = new Set(['family', 'qualifier', 'amount', 'ts', 'ttl']);
 export const DELETE_LISTS = ['columns', 'versions', 'families', 'familyVersions'] as const;
@@ -72,7 +73,7 @@ export function addPutCells(
   values: Values,
   options: PutOptions | undefined,
 ): boolean {
-  if (options !== undefined) {
+  if (options !== undefined && options !== ONLY_TYPED) {
     checkOptionNames(options, PUT_OPTIONS, 'put');
     const { onHidden } = options;
     if (onHidden !== undefined && typeof onHidden !== 'function') {

@@ -31,6 +31,8 @@ export const INFO_HISTORICAL = 'HISTORICAL';
 export const INFO_BULKLOAD_TIMESTAMP = 'BULKLOAD_TIMESTAMP';
 /** Our own, and optional (column_set.ts). HBase passes over keys that it does not know. */
 export const INFO_QUALIFIERS = 'CELLAR_QUALIFIERS';
+/** Our own, and optional too: the file has no delete marker of any type. */
+export const INFO_ONLY_PUTS = 'CELLAR_ONLY_PUTS';
 
 /** KEY_VALUE_VERSION of a file whose cells carry write numbers. */
 export const KEY_VALUE_VERSION_WITH_WRITE_NUMBERS = 1;
@@ -56,6 +58,8 @@ export interface HFileProperties {
   readonly timeRange: { readonly min: bigint; readonly max: bigint } | null;
   readonly earliestPutMs: bigint | null;
   readonly maxSequenceId: bigint | null;
+  /** False: not stated. */
+  readonly hasOnlyPuts: boolean;
   readonly isMajorCompacted: boolean;
   readonly isExcludedFromMinorCompaction: boolean;
   /** No put has another qualifier than these, which are in byte order. Null: not stated. */
@@ -87,6 +91,7 @@ export function readProperties(info: FileInfo): HFileProperties {
     bloomPrefixLength: int(info, INFO_BLOOM_PARAM) ?? 0,
     deleteFamilyCount: long(info, INFO_DELETE_FAMILY_COUNT),
     timeRange: timeRangeOf(info.get(INFO_TIMERANGE)),
+    hasOnlyPuts: isTrue(info.get(INFO_ONLY_PUTS)),
     earliestPutMs: long(info, INFO_EARLIEST_PUT_TS),
     maxSequenceId: long(info, INFO_MAX_SEQ_ID),
     isMajorCompacted: isTrue(info.get(INFO_MAJOR_COMPACTION)),

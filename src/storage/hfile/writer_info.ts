@@ -33,6 +33,7 @@ import {
   INFO_MAX_MEMSTORE_TS,
   INFO_MAX_SEQ_ID,
   INFO_MAX_TAGS_LEN,
+  INFO_ONLY_PUTS,
   INFO_QUALIFIERS,
   INFO_TAGS_COMPRESSED,
   INFO_TIMERANGE,
@@ -259,6 +260,7 @@ export function fileInfoOf(
   }
   const qualifiers = options.rowBlocks === true ? statistics.columns.encode() : null;
   if (qualifiers !== null) info.set(INFO_QUALIFIERS, qualifiers);
+  if (options.rowBlocks === true) info.set(INFO_ONLY_PUTS, flag(statistics.putCount === cellCount));
   if (keys.hasBloom) {
     info.set(INFO_BLOOM_TYPE, Buffer.from(options.bloomType ?? 'NONE'));
     info.set(INFO_LAST_BLOOM_KEY, keys.lastBloomKey);

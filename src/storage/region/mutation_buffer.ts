@@ -91,6 +91,10 @@ export class MutationBuffer {
   inheritedTtls: Set<number> | null = null;
   /** The puts with a TTL whose commit deletes the versions that would outlast them. */
   erasing: number[] | null = null;
+  /** It has a typed put, which replaces no version in a family of several. */
+  hasTypedPut = false;
+  /** The typed edits with a timestamp of their own, which are refused unless they can be read. */
+  dated: number[] | null = null;
   #hasFloors = false;
   /** Old values that go into the log with the commit; null: the table does not keep them. */
   old: OldCells | null = null;
@@ -110,9 +114,9 @@ export class MutationBuffer {
     this.latestMarker = false;
     this.hasBefore = false;
     this.leastMs = 0;
-    this.outlasts = false;
+    this.outlasts = this.hasTypedPut = false;
     this.#hasFloors = false;
-    this.old = this.late = this.inheritedTtls = this.erasing = null;
+    this.old = this.late = this.inheritedTtls = this.erasing = this.dated = null;
     this.#ordered = true;
   }
 
@@ -355,6 +359,13 @@ export class MutationBuffer {
   isLatest(index: number): boolean {
     const at = timestampAt(this.buf, this.at[index]!);
     return this.words.getUint32(at) === LATEST_HIGH && this.words.getUint32(at + 4) === LATEST_LOW;
+  }
+
+  /** Notes that the edits from `from` on are a typed put. With `onHidden`, any `ts` is allowed. */
+  noteTypedPut(from: number, onHidden: unknown): void {
+    this.hasTypedPut = true;
+    for (let i = from; onHidden === undefined && i < this.count; i++)
+      if (!this.isLatest(i) && this.dated?.push(i) === undefined) this.dated = [i];
   }
 
   /** Returns whether `ms` is the minimum timestamp of an edit. */

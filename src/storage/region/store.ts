@@ -3,7 +3,7 @@
  * a flush and in store files; a read merges them, newest first. Cells that a flush or compaction
  * dropped are in history files, which only reads as of an earlier TSO use. A store is immutable.
  */
-import { NO_BYTES, isLess, maxMsOf } from '../../base/cell/index.ts';
+import { NO_BYTES, isLess } from '../../base/cell/index.ts';
 import type { CellSource } from '../../base/cell/index.ts';
 import type { KeyHash } from '../hfile/index.ts';
 import { TTL_FOREVER } from '../../base/model/index.ts';
@@ -111,12 +111,12 @@ export class Store {
     return this.files.some(isAbove) || this.history.some(({ file }) => isAbove(file));
   }
 
-  /** Returns false only if no memstore or store file has a delete marker at or after this timestamp. */
-  mayHaveMarkerSince(ts: number): boolean {
-    return (
-      this.memstores.some(({ stats }) => stats.newestMarkerMs >= ts) ||
-      this.files.some(({ info }) => maxMsOf(info) >= ts)
-    );
+  /** Returns false only if the store, or its `row`, has no delete marker at or after this timestamp. */
+  mayHaveMarkerSince(ts: number, row?: Uint8Array): boolean {
+    const mayHave = (one: Memstore): boolean =>
+      one.stats.newestMarkerMs >= ts && (row === undefined || one.mayHaveMarker(row));
+    if (mayHave(this.memstore) || this.frozen.some(mayHave)) return true;
+    return this.files.some((file) => file.mayHaveMarker(ts, row));
   }
 
   /** Returns whether a reader at this TSO must read history files. */

@@ -3,7 +3,7 @@
  * manifest. Reads skip it by key range, time range or Bloom filter. It stays on disk while a reader
  * holds it.
  */
-import { CellFields, END, READY, WAIT, compareRanges } from '../../base/cell/index.ts';
+import { CellFields, END, READY, WAIT, compareRanges, maxMsOf } from '../../base/cell/index.ts';
 import type {
   CellSource,
   CellView,
@@ -281,6 +281,15 @@ export class StoreFile {
     this.#opening = null;
     this.#reader = null;
     await reader?.close();
+  }
+
+  /** As `Store#mayHaveMarkerSince`. It uses only what is in memory. */
+  mayHaveMarker(ts: number, row?: Uint8Array): boolean {
+    const reader = this.#reader;
+    if (reader?.properties.hasOnlyPuts === true || maxMsOf(this.info) < ts) return false;
+    if (row === undefined) return true;
+    if (!this.mayHoldRow(row, 0, row.length)) return false;
+    return reader?.probe.mightContainRow(row, 0, row.length, null) !== PROBE_ABSENT;
   }
 
   /** False only if no row of the file can be this one, by its key range. */

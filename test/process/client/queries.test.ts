@@ -354,7 +354,11 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
     expect((await table.history('r', 'm:k')).map(({ value }) => value)).toEqual([3, 2]);
     expect(await table.history('r', 'm:k', { versions: 1 })).toHaveLength(1);
     expect(await table.history('absent', 'firmware')).toEqual([]);
-    await table.put('old', { firmware: 'v0', m: { k: 0 } }, { ts: now - 86_401_000 });
+    await table.raw.put(
+      'old',
+      { 'd:firmware': 'v0', 'm:k': Buffer.alloc(4) },
+      { ts: now - 86_401_000 },
+    );
     expect(await table.get('old')).toBe(null);
   }, 60_000);
 

@@ -365,7 +365,7 @@ describe('a build', () => {
   test('in place removes stale entries', async () => {
     await using s = await setUp();
     await s.table.delete('c');
-    await s.table.put('c', { serial: 'hidden', owner: 'bo', n: 1 }, { ts: 5 });
+    await s.table.put('c', { serial: 'hidden', owner: 'bo', n: 1 }, { ts: 5, onHidden() {} });
     expect((await verifyIndex(s.db, 't', 'bySerial')).stale).toBe(1);
     await resumeOrRebuild(s.db, 't', await savedIn(s.db));
     for (const name of Object.keys(indexes))

@@ -132,7 +132,7 @@ export class Admission {
   /** As `tryAdmit`, for a commit of several regions. */
   tryAdmitParts(parts: readonly RegionCells[], timing: Timing, isThrottledAfter: boolean): boolean {
     for (const { region, mutation } of parts) {
-      if (mutation.erasing !== null) return false;
+      if (mutation.erasing !== null || mutation.dated !== null) return false;
       if (this.#deps.indexesOf(region.tableId)?.isTouchedBy(mutation) === true) return false;
     }
     return this.tryAdmitIndexed(parts, timing, isThrottledAfter);

@@ -169,6 +169,8 @@ export class Delta {
     if (cell.ttlMs !== this.#ttlMs) (buffer.inheritedTtls ??= new Set()).add(buffer.count);
     if (this.#erases) (buffer.erasing ??= []).push(buffer.count);
     const at = buffer.add(cell);
+    if (this.#isExact && !buffer.isLatest(buffer.count - 1))
+      (buffer.dated ??= []).push(buffer.count - 1);
     copyBytes(this.#block, this.#valueAt, buffer.buf, at + kept, this.#valueLength);
     if (old === null) return at;
     if (!this.#isIncrement) copyBytes(old.block, old.valueAt, buffer.buf, at, kept);

@@ -23,7 +23,7 @@ import {
   limitedSizeAt,
   qualifierOf,
 } from '../../../base/mutation/index.ts';
-import type { ByteMutation } from '../../../base/mutation/index.ts';
+import type { ByteMutation, CallerMutation } from '../../../base/mutation/index.ts';
 import type { MutationBuffer } from '../../../storage/region/index.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
 
@@ -106,8 +106,10 @@ export function encodeCells(
     encodeRowDelete(buffer, table, mutation, floor);
     return true;
   }
-  const isFirst = buffer.count === 0;
-  return addCells(buffer, table, mutation, floor) && isFirst;
+  const from = buffer.count;
+  const isDistinct = addCells(buffer, table, mutation, floor);
+  if (mutation.isTyped === true) buffer.noteTypedPut(from, (mutation as CallerMutation).onHidden);
+  return isDistinct && from === 0;
 }
 
 /** Adds the cells that the mutation has. True when no two of them can have the same key. Throws as `encodeCells` does. */

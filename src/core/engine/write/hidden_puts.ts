@@ -1,5 +1,5 @@
 /** The `onHidden` option of a put: reports its cells that delete markers hide. */
-import { equalBytes, highOf, lowOf, u32 } from '../../../base/cell/index.ts';
+import { highOf, lowOf, u32 } from '../../../base/cell/index.ts';
 import { READ_DEFAULT } from '../../../base/model/index.ts';
 import type { Cell, HiddenPut } from '../../../base/model/index.ts';
 import { columnKey } from '../../../base/mutation/index.ts';
@@ -7,6 +7,7 @@ import type { CallerMutation } from '../../../base/mutation/index.ts';
 import { oneRowOf, readOneRow } from '../read/read_filter.ts';
 import type { WriteDependencies } from './dependencies.ts';
 import { columnAt } from './encode_cells.ts';
+import { hides } from './stored_markers.ts';
 
 /** Reads the rows of puts that were committed at `tso` and calls `onHidden` for each hidden cell. */
 export async function reportHidden(
@@ -73,18 +74,3 @@ const RANKS: Readonly<Record<HiddenPut['marker']['type'], number>> = {
   DeleteColumn: 2,
   DeleteFamily: 3,
 };
-
-function hides(marker: Cell, put: Cell): boolean {
-  switch (marker.type) {
-    case 'DeleteFamily':
-      return put.ts <= marker.ts;
-    case 'DeleteFamilyVersion':
-      return put.ts === marker.ts;
-    case 'DeleteColumn':
-      return put.ts <= marker.ts && equalBytes(put.qualifier, marker.qualifier);
-    case 'Delete':
-      return put.ts === marker.ts && equalBytes(put.qualifier, marker.qualifier);
-    case 'Put':
-      return false;
-  }
-}

@@ -144,11 +144,16 @@ export function versionOf(
   { qualifier }: ResolvedColumn,
   ts: number,
 ): Version {
+  const value = buffer.valueOfCell(edit, buffer.findCell(edit, qualifier));
+  return { value, ts, ttlMs: ttlOfEdit(buffer, edit) };
+}
+
+/** Returns the TTL of an edit's cell in milliseconds; 0 for none. */
+export function ttlOfEdit(buffer: MutationBuffer, edit: number): number {
   const at = buffer.at[edit]!;
   const tagsAt = laterCellsAt(buffer.buf, at) + 2;
   const tagsLength = buffer.cells[edit] === 1 ? at + buffer.length[edit]! - tagsAt : 0;
-  const ttlMs = tagsLength > 0 ? ttlOfTags(buffer.buf, tagsAt, tagsLength) : 0;
-  return { value: buffer.valueOfCell(edit, buffer.findCell(edit, qualifier)), ts, ttlMs };
+  return tagsLength > 0 ? ttlOfTags(buffer.buf, tagsAt, tagsLength) : 0;
 }
 
 /** Returns the latest timestamp of the puts among the edits, or -Infinity if there is none. */

@@ -43,6 +43,7 @@ import type { TableVersion } from '../state/table_version.ts';
 import { IndexWriter } from './index_writer.ts';
 import type { Fill, IndexDependencies } from './index_writer.ts';
 import { eraseOverwritten } from './overwritten.ts';
+import { refuseUnreadable } from './unreadable_puts.ts';
 
 /** A table and the version of it that an operation works with. */
 export interface SeenTable {
@@ -274,6 +275,7 @@ async function prepareParts(
     const parts = await plan.prepare();
     for (const part of parts) {
       const { table, region, mutation } = part;
+      if (mutation.dated !== null) await drive(refuseUnreadable(indexing, part));
       if (mutation.erasing !== null) await drive(eraseOverwritten(indexing, part));
       if (!table.settings.changeBefore) continue;
       const own = rows.filter((row) => row.region === region).map(({ row }) => row);

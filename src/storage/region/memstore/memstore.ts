@@ -28,6 +28,7 @@ import { RowTable, hashRow } from './row_table.ts';
 import {
   ROW_HEADER_SIZE,
   ROW_MIXED,
+  flagsOf,
   Rows,
   WALK_MAX_DEFAULT,
   hasWriteAbove,
@@ -250,6 +251,12 @@ export class Memstore {
     const { table, slabs } = this.#parts;
     const ref = table.find(row, 0, row.length, hashRow(row, 0, row.length));
     return ref !== NO_REF && hasWriteAbove(slabs.words, ref, high, low);
+  }
+
+  /** Returns false only if the row has no delete marker, in constant time. */
+  mayHaveMarker(row: Uint8Array): boolean {
+    const ref = this.#parts.table.find(row, 0, row.length, hashRow(row, 0, row.length));
+    return ref !== NO_REF && (flagsOf(this.#parts.slabs.words, ref) & ROW_MIXED) !== 0;
   }
 
   /** Opens a cursor that stands on no cell yet. */

@@ -21,6 +21,7 @@ import {
   toByteMutation,
   toReplacement,
   ttlTags,
+  typedPut,
 } from '../../../../src/base/mutation/index.ts';
 import type { CallerMutation } from '../../../../src/base/mutation/index.ts';
 
@@ -39,7 +40,8 @@ const RIGHT: Record<string, CallerMutation> = {
     values,
     options: { ts: 7, ttl: 2 ** 40, durability: 'ASYNC_WAL', nonce },
   }),
-  'an erasing put': toByteMutation({ put: 'r', values, options: { ttl: erasingTtl(9) } }),
+  'an erasing put': toByteMutation({ put: 'r', values, options: typedPut({ ttl: erasingTtl(9) }) }),
+  'a typed put': toByteMutation({ put: 'r', values, options: typedPut() }),
   'cells with their own times': toByteMutation({ put: 'r', values: cells }),
   'a delete of a row': toByteMutation({ delete: 'r' }),
   'a delete of a row up to a time': toByteMutation({ delete: 'r', spec: { ts: 9, nonce } }),
