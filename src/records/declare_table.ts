@@ -61,6 +61,7 @@ import { recordsOf, type Records } from './records.ts';
 import { familyChanges, refuseOmittedTtl, retentionOf } from './retention.ts';
 import { planPresence } from './required_checks.ts';
 import { tableView } from './typed_table.ts';
+import { longestLifeMs } from './typed_times.ts';
 
 /** The argument of {@link declareTable}. */
 export interface TableDeclaration<F, K = Bytes, I = Indexes<F>> {
@@ -208,10 +209,10 @@ export async function declareTable(
   if (ttl !== undefined) await expireEntries(db, described, onProgress);
   if (await completeDeclared(db, described, indexNames, onProgress))
     saved = readIndexes(await db.admin.describeTable(name));
-  const rule = readExpiryRule(described);
-  const always = alwaysRequired(described, family);
+  const [rule, always] = [readExpiryRule(described), alwaysRequired(described, family)];
   const records = recordsOf(new RecordSchema(name, fields, key, family, { always, late }), {
     isOnHBase: isHBase,
+    lifeMs: isHBase ? longestLifeMs(described, [family, ...maps]) : null,
     indexes: new KnownIndexes(db, schema.table, saved, indexNames),
     expiry: rule?.family === family ? rule : null,
     omitsExpiry: rule === null && expiry === undefined && givenTtl !== 'keep',

@@ -19,7 +19,7 @@ import type { SavedExpiry, Value, Values } from '../base/model/index.ts';
 import type { UpdateOptions } from './types/index.ts';
 import { encodeWithCodec, type RankedRecord } from '../base/model/saved_types/record_encoder.ts';
 import { decodeCell } from './types/row_codec.ts';
-import { DELETE_LISTS, erasingTtl } from '../base/mutation/index.ts';
+import { DELETE_LISTS, erasingTtl, isExact, typedPut } from '../base/mutation/index.ts';
 import { setEntry } from './record_reads.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { FieldPart, RecordSchema } from './record_schema.ts';
@@ -128,9 +128,10 @@ export class RecordWrites {
 
   /** Returns the options of a put or an increment, so that no overwritten value outlasts its `ttl`. */
   options<O extends MutationOptions | undefined>(given: O): O {
-    if (given?.ttl === undefined || this.#expiry !== null) return given;
-    const ttl = erasingTtl(given.ttl);
-    return isPlainObject(given) ? { ...given, ttl } : Object.assign(copyArgument(given), { ttl });
+    if (this.#expiry !== null) return given;
+    const typed = (isExact(given) ? given : typedPut(given)) as O;
+    // With a `ttl`, both `exactly` and `typedPut` have made a copy.
+    return typed?.ttl === undefined ? typed : Object.assign(typed, { ttl: erasingTtl(typed.ttl) });
   }
 
   /** Returns the options with the declared columns, unless they name some of them. */

@@ -20,6 +20,8 @@ import { RecordWrites } from './record_writes.ts';
 interface Declared {
   /** On Apache HBase, the gets of a transaction take no filter. */
   readonly isOnHBase: boolean;
+  /** On Apache HBase, the age at which a value expires. A Cellar store, for null, checks a `ts` itself. */
+  readonly lifeMs: number | null;
   /** Null for a table that was not declared. */
   readonly indexes: KnownIndexes | null;
   /** Null if each value expires alone. */
@@ -53,6 +55,7 @@ export interface Records extends Declared {
 
 const UNDECLARED: Declared = {
   isOnHBase: false,
+  lifeMs: null,
   indexes: null,
   expiry: null,
   omitsExpiry: false,

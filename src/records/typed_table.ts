@@ -144,7 +144,7 @@ function rowWriter(table: OwnTable, records: Records): Pick<TableMethods, WriteN
       try {
         const target = writable(options);
         const key = rowOf('put', row);
-        if (options !== undefined) checkTypedTs(table, options);
+        if (options !== undefined) checkTypedTs(table, options, records.lifeMs);
         const record = writes.ranked(values);
         const commit =
           record && changes && options === undefined ? tryRecord(key, record, changes.put) : null;
@@ -164,7 +164,7 @@ function rowWriter(table: OwnTable, records: Records): Pick<TableMethods, WriteN
         if (commit) return commit;
         // The encoded values are passed on, so that a program's codec runs once.
         const action = record
-          ? [{ put: row, values: record.toValues(), options: {} }]
+          ? [{ put: row, values: record.toValues(), options: writes.options({}) }]
           : writes.updating(row, values, options);
         return whenNamed(changeRecord(writable(options), records, row, action).then(tsoOf));
       } catch (error) {
@@ -188,7 +188,7 @@ function rowWriter(table: OwnTable, records: Records): Pick<TableMethods, WriteN
       named(() => writable().delete(rowOf('delete', row), deleteSpecOf(table, records, rest))),
     increment: (given, record, givenOptions) =>
       named(async () => {
-        checkTypedTs(table, givenOptions);
+        checkTypedTs(table, givenOptions, records.lifeMs);
         const options = writes.options(exactly(givenOptions));
         const [row, amounts] = [rowOf('increment', given), writes.amounts(record, options)];
         const { result } = await (records.guardsIncrement
@@ -348,7 +348,7 @@ function transactionView(raw: GroupTransaction, records: Records): Methods<Trans
   const view = transactionReader(raw, own, records) as Methods<Transaction, WriteName>;
   view.put = shortLived((given, values, options) =>
     naming(table, () => {
-      if (options !== undefined) checkTypedTs(own, options);
+      if (options !== undefined) checkTypedTs(own, options, records.lifeMs);
       const row = requireRecord(own, records, rowOf(given));
       const record = kind && fast && options === undefined ? writes.ranked(values) : null;
       if (record === null) tx.put(row, writes.putting(values), writes.putOptions(options));
@@ -377,7 +377,7 @@ function transactionView(raw: GroupTransaction, records: Records): Methods<Trans
   );
   view.increment = shortLived((given, record, givenOptions) =>
     namingOperation(table, () => {
-      checkTypedTs(own, givenOptions);
+      checkTypedTs(own, givenOptions, records.lifeMs);
       const options = writes.options(exactly(givenOptions));
       const [row, amounts] = [rowOf(given), writes.amounts(record, options)];
       const key = typeof row === 'string' ? row : Buffer.from(toArgumentBytes(row, 'Row'));
