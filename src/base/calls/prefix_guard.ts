@@ -4,7 +4,7 @@
  * *tenant*: the rows that the table's split policy keeps together with it, such as `alice/savings`.
  * The guard fetches that policy only if the transaction leaves the target's own row.
  */
-import { afterPrefix, compareBytes, compareRanges } from '../cell/index.ts';
+import { afterPrefix, compareBytes, compareRanges, endsBy } from '../cell/index.ts';
 import { andThen } from '../../io/index.ts';
 import { Mistakes, WrongRegionException } from '../model/index.ts';
 import type { ReadSpec, Result, ScanSpec } from '../model/index.ts';
@@ -138,7 +138,7 @@ export class PrefixGuard implements TransactionBackend {
     // A typed table omits the final zero of an upper bound.
     if (to.length === prefix.length - 1 && compareBytes(justAfter(to), prefix) === 0) to = prefix;
     if (!startsWith(from, prefix)) throw this.#refusal(prefix, 'scan from', from);
-    if (!isRangeOf(prefix, { from, to }) || (to.length > 0 && compareBytes(to, prefix) < 0))
+    if (!endsBy(to, afterPrefix(prefix)) || (to.length > 0 && compareBytes(to, prefix) < 0))
       throw this.#refusal(prefix, 'scan up to', to);
     return { ...spec, from, to };
   }
@@ -197,10 +197,3 @@ const afterBoth = <T>(checked: Promise<void>, result: T | Promise<T>): Promise<T
 const startsWith = (row: Uint8Array, prefix: Uint8Array): boolean =>
   row.length >= prefix.length &&
   compareRanges(row, 0, prefix.length, prefix, 0, prefix.length) === 0;
-
-/** Returns whether every row from `from` and before `to` has the prefix. An empty `to` is open. */
-function isRangeOf(prefix: Uint8Array, { from, to }: Pick<ScanSpec, 'from' | 'to'>): boolean {
-  if (!startsWith(from, prefix)) return false;
-  const end = afterPrefix(prefix);
-  return end.length === 0 || (to.length > 0 && compareBytes(to, end) <= 0);
-}

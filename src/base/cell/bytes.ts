@@ -129,6 +129,14 @@ export function afterPrefix(prefix: Uint8Array): Uint8Array {
   return after;
 }
 
+/** Returns whether a row is before an exclusive end key. An empty key is no end. */
+export const isBeforeEnd = (row: Uint8Array, end: Uint8Array): boolean =>
+  end.length === 0 || compareBytes(row, end) < 0;
+
+/** Returns whether the end key `to` is not after `end`. An empty key is no end. */
+export const endsBy = (to: Uint8Array, end: Uint8Array): boolean =>
+  end.length === 0 || (to.length > 0 && compareBytes(to, end) <= 0);
+
 /** Returns the smaller of two exclusive end keys. An empty key is no end. */
 export function lesserEnd(a: Uint8Array, b: Uint8Array): Uint8Array {
   if (a.length === 0) return b;

@@ -3,7 +3,7 @@
  * why cells were hidden. The ordinary read runs, and its results are counted and discarded.
  */
 import type { ExplainRequest, ReadRequest, ScanRequest } from '../../../base/calls/index.ts';
-import { END, WAIT, compareBytes, joinHalves } from '../../../base/cell/index.ts';
+import { END, WAIT, joinHalves, isBeforeEnd } from '../../../base/cell/index.ts';
 import type {
   BlockCounts,
   BlocksRead,
@@ -247,8 +247,7 @@ function boundsOf({
 }
 
 function overlaps({ startKey, endKey }: ReadableRegion, { from, to }: ScanSpec): boolean {
-  if (to.length > 0 && compareBytes(startKey, to) >= 0) return false;
-  return endKey.length === 0 || compareBytes(from, endKey) < 0;
+  return isBeforeEnd(startKey, to) && isBeforeEnd(from, endKey);
 }
 
 /** The sums over all regions. */

@@ -2,7 +2,7 @@
  * Iterates over the regions of a key range, in either direction. Each region is looked up by key
  * when it is needed, so a concurrent split or merge neither skips nor repeats rows.
  */
-import { compareBytes, lesserEnd } from '../../../base/cell/index.ts';
+import { compareBytes, lesserEnd, endsBy } from '../../../base/cell/index.ts';
 import type { ScanSpec } from '../../../base/model/index.ts';
 import { regionIndexOf } from '../../../storage/region/index.ts';
 import type { ReadableRegion } from '../state/past_tables.ts';
@@ -52,7 +52,7 @@ export class RegionWalk<R extends ReadableRegion = ReadableRegion> {
     const region = regions[regionIndexOf(regions, this.#at)]!;
     const step = { region, from: this.#at, to: this.#to };
     this.#at = region.endKey;
-    this.#isDone = reaches(region.endKey, this.#to);
+    this.#isDone = endsBy(this.#to, region.endKey);
     return step;
   }
 
@@ -79,11 +79,6 @@ export function cutToRegion(
 
 /** A quick test for keys that are mostly the same object. Equal keys may give false. */
 const isSameKey = (a: Uint8Array, b: Uint8Array): boolean => a === b || a.length + b.length === 0;
-
-/** Returns whether `end >= to`, where an empty key is the end of the table. */
-function reaches(end: Uint8Array, to: Uint8Array): boolean {
-  return end.length === 0 || (to.length > 0 && compareBytes(end, to) >= 0);
-}
 
 /** Index of the last region with rows before `end`. */
 function lastBefore(regions: readonly ReadableRegion[], end: Uint8Array): number {

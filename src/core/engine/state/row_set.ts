@@ -1,5 +1,5 @@
 /** Sets of rows and ranges that a transaction has read, written or had a conflict on. */
-import { compareBytes } from '../../../base/cell/index.ts';
+import { compareBytes, isBeforeEnd } from '../../../base/cell/index.ts';
 import { RowKeys } from '../../../base/calls/index.ts';
 import { ENTRY_ROW_MARK } from '../../../base/model/index.ts';
 import type { SortedRows } from './sorted_rows.ts';
@@ -19,14 +19,11 @@ export interface ScannedRange extends RowRange {
   readonly only?: SortedRows;
 }
 
-const isBefore = (row: Uint8Array, end: Uint8Array): boolean =>
-  end.length === 0 || compareBytes(row, end) < 0;
-
 export const isInRange = (row: Uint8Array, { from, to }: RowRange): boolean =>
-  compareBytes(row, from) >= 0 && isBefore(row, to);
+  compareBytes(row, from) >= 0 && isBeforeEnd(row, to);
 
 export const overlap = (a: RowRange, b: RowRange): boolean =>
-  isBefore(a.from, b.to) && isBefore(b.from, a.to);
+  isBeforeEnd(a.from, b.to) && isBeforeEnd(b.from, a.to);
 
 /** Returns whether a range of the table may have entries of its indexes, which follow its records. */
 export const hasEntries = ({ current }: TableState, { to }: RowRange): boolean =>

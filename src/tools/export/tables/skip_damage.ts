@@ -1,5 +1,5 @@
 /** Lets an export go around the rows that damaged store files make unreadable. */
-import { compareBytes } from '../../../base/cell/index.ts';
+import { compareBytes, isBeforeEnd } from '../../../base/cell/index.ts';
 import { unreadableRows } from '../../../storage/check/index.ts';
 import type { EmbeddedConnection } from '../../../core/engine/index.ts';
 import { Work, type WorkOptions } from '../../common/index.ts';
@@ -44,13 +44,11 @@ export async function findSkippedRows(
 
 /** Returns what is left of `range` without the holes, which are bounded and in key order. */
 export function without(range: SkippedRange, holes: readonly SkippedRange[]): SkippedRange[] {
-  const isInside = (row: Uint8Array): boolean =>
-    range.to.length === 0 || compareBytes(row, range.to) < 0;
   const left: SkippedRange[] = [];
   let { from } = range;
-  for (const hole of holes.filter((one) => isInside(one.from))) {
+  for (const hole of holes.filter((one) => isBeforeEnd(one.from, range.to))) {
     if (compareBytes(from, hole.from) < 0) left.push({ from, to: hole.from });
     if (compareBytes(from, hole.to) < 0) from = hole.to;
   }
-  return isInside(from) ? [...left, { from, to: range.to }] : left;
+  return isBeforeEnd(from, range.to) ? [...left, { from, to: range.to }] : left;
 }
