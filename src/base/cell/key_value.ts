@@ -79,6 +79,10 @@ export function keyValueSize(
   return KEY_VALUE_OVERHEAD + rowLength + familyLength + qualifierLength + valueLength + tags;
 }
 
+/** As `keyValueSize`, for the parts themselves. */
+export const sizeOfParts = ({ row, family, qualifier, value, tags }: KeyValueParts): number =>
+  keyValueSize(row.length, family.length, qualifier.length, value.length, tags.length);
+
 /** Writes a KeyValue at `at` and gives the offset after it. `buf` must have room (`keyValueSize`). */
 export function writeKeyValue(buf: Uint8Array, at: number, parts: KeyValueParts): number {
   const { row, family, qualifier, value, tags } = parts;

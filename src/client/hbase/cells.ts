@@ -10,10 +10,10 @@ import {
   equalBytes,
   highOf,
   joinHalves,
-  keyValueSize,
   lowOf,
   putU32,
   writeKeyValue,
+  sizeOfParts,
 } from '../../base/cell/index.ts';
 import type { KeyValueParts } from '../../base/cell/index.ts';
 import { IllegalArgumentException, toRow, toTimestamp } from '../../base/model/index.ts';
@@ -59,14 +59,7 @@ export function encodeCellBlock(cells: Iterable<RawCell>): Uint8Array {
   const writer = new ProtoWriter();
   for (const cell of cells) {
     const parts = keyValueOf(cell);
-    const { row, family, qualifier, value, tags } = parts;
-    const size = keyValueSize(
-      row.length,
-      family.length,
-      qualifier.length,
-      value.length,
-      tags.length,
-    );
+    const size = sizeOfParts(parts);
     writer.reserve(4 + size);
     putU32(writer.buf, writer.at, size);
     writer.at = writeKeyValue(writer.buf, writer.at + 4, parts);

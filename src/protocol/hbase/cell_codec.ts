@@ -11,11 +11,11 @@
  */
 import {
   TIMESTAMP_SIZE,
-  keyValueSize,
   putU32,
   u16,
   u32,
   writeKeyValue,
+  sizeOfParts,
 } from '../../base/cell/index.ts';
 import type { KeyValueParts } from '../../base/cell/index.ts';
 import { readCell } from './cell_message.ts';
@@ -69,17 +69,11 @@ class KeyValueSink {
   }
 
   add(parts: KeyValueParts): void {
-    const { row, family, qualifier, value, tags } = parts;
+    const { row, family } = parts;
     if (row.length > 0x7fff || family.length > 0xff) {
       throw new MalformedMessageException('Malformed cell block: a row or family is too long');
     }
-    const size = keyValueSize(
-      row.length,
-      family.length,
-      qualifier.length,
-      value.length,
-      tags.length,
-    );
+    const size = sizeOfParts(parts);
     const writer = this.#writer;
     writer.reserve(4 + size);
     putU32(writer.buf, writer.at, size);

@@ -17,7 +17,6 @@ import {
   compareRanges,
   isStoredType,
   keyValueFault,
-  keyValueSize,
   putU32,
   rowLengthAt,
   tagsAtOf,
@@ -25,6 +24,7 @@ import {
   toStringBinary,
   u32,
   writeKeyValue,
+  sizeOfParts,
 } from '../../base/cell/index.ts';
 import {
   MUTATE_APPEND,
@@ -394,15 +394,9 @@ class ColumnCells {
 
   #write(): void {
     const cell = this.#cell;
-    const { row, family, qualifier, value, tags } = cell;
+    const { row, tags } = cell;
     if (row.length > ROW_LENGTH_MAX) return; // Refused as a whole, when all is read.
-    const size = keyValueSize(
-      row.length,
-      family.length,
-      qualifier.length,
-      value.length,
-      tags.length,
-    );
+    const size = sizeOfParts(cell);
     this.#block.countMade(size);
     const at = this.at + 4;
     if (at + size > this.buf.length) this.#grow(at + size);

@@ -44,6 +44,25 @@ import {
 /** HBase counts the biggest cell with the length that precedes it on the wire. */
 const BIGGEST_CELL_PREFIX = 4;
 
+export interface CellSummary {
+  readonly cellCount: number;
+  /** Bytes of all KeyValues, tags included. */
+  readonly cellBytes: number;
+  readonly rowCount: number;
+  /** The range of the cells' actual timestamps; 0 in a file without cells. */
+  readonly timestampMin: bigint;
+  readonly timestampMax: bigint;
+  /** The start of TIMERANGE: `timestampMin`, or 0 if there is a column or family marker. */
+  readonly timeRangeMin: bigint;
+  readonly writeMin: bigint;
+  readonly writeMax: bigint;
+  readonly putCount: number;
+  /** Markers of all types. */
+  readonly deleteCount: number;
+  /** DeleteFamily and DeleteFamilyVersion among them. */
+  readonly deleteFamilyCount: number;
+}
+
 /** Unsigned 64-bit extremes are kept as two halves: this runs once a cell. */
 export class CellStatistics {
   cellCount = 0;
@@ -150,19 +169,7 @@ export class CellStatistics {
     return joinHalves(this.#writeMaxHigh, this.#writeMaxLow);
   }
 
-  summary(): {
-    cellCount: number;
-    rowCount: number;
-    cellBytes: number;
-    putCount: number;
-    deleteCount: number;
-    deleteFamilyCount: number;
-    timestampMin: bigint;
-    timestampMax: bigint;
-    timeRangeMin: bigint;
-    writeMin: bigint;
-    writeMax: bigint;
-  } {
+  summary(): CellSummary {
     const isEmpty = this.cellCount === 0;
     const timestampMin = isEmpty ? 0n : joinHalves(this.#timestampMinHigh, this.#timestampMinLow);
     return {
@@ -197,17 +204,29 @@ function flag(value: boolean): Uint8Array {
   return Uint8Array.of(value ? 0xff : 0);
 }
 
-interface InfoOptions {
+/** The options of a writer that its file info states. */
+export interface InfoOptions {
+  /** Unix milliseconds, for hfile.CREATE_TIME_TS. */
   readonly createdMs: number;
   readonly encoding?: EncodingName;
+  /**
+   * Writes FAST_DIFF blocks in which every row starts afresh (rows/row_block.ts). A block is then
+   * closed between two rows, and within a row only at ROW_CUT_FACTOR (writer.ts) times its size.
+   */
   readonly rowBlocks?: boolean;
   readonly bloomType?: BloomType;
+  /** Of ROWPREFIX_FIXED_LENGTH. */
   readonly bloomPrefixLength?: number;
+  /** Whether cells may have tags. If not, appending a cell with tags throws InvariantError. */
   readonly hasTags?: boolean;
+  /** Write numbers are kept. Default true. */
   readonly hasWriteNumbers?: boolean;
+  /** MAX_SEQ_ID_KEY, for HBase's tools. */
   readonly maxSequenceId?: bigint;
+  /** MAJOR_COMPACTION_KEY. */
   readonly isMajorCompaction?: boolean;
   readonly isExcludedFromMinorCompaction?: boolean;
+  /** Further file info. Keys are ASCII and do not begin with `hfile.`. */
   readonly extraInfo?: ReadonlyMap<string, Uint8Array>;
 }
 

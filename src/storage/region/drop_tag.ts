@@ -22,6 +22,7 @@ import {
   putU16,
   putU32,
   u32,
+  CellFields,
 } from '../../base/cell/index.ts';
 import type { CellSource, CellView, SeekKey, SourceState } from '../../base/cell/index.ts';
 import { DROP_TAG_SIZE } from '../../base/mutation/index.ts';
@@ -38,21 +39,8 @@ export const TAG_DROP_TSO = 200;
 const TAGS_LENGTH_SIZE = 2;
 
 /** A cell in a buffer of its own, with the drop tag added or taken away. */
-export class CellCopy implements CellView {
-  block: Uint8Array = Buffer.allocUnsafeSlow(256);
-  at = 0;
-  length = 0;
-  rowAt = 0;
-  rowLength = 0;
-  qualifierAt = 0;
-  qualifierLength = 0;
-  timestampAt = 0;
-  valueAt = 0;
-  valueLength = 0;
-  tagsAt = 0;
-  tagsLength = 0;
-  writeHigh = 0;
-  writeLow = 0;
+export class CellCopy extends CellFields {
+  override block: Uint8Array = Buffer.allocUnsafeSlow(256);
 
   /** Copies a cell and appends a drop tag to its tags. */
   setWithDrop(cell: CellView, dropHigh: number, dropLow: number): void {

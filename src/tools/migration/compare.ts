@@ -1,11 +1,10 @@
 /** Compares the visible cells of a table and its copy: every version, with timestamp and value. */
 import type { Work } from '../common/index.ts';
-import { TAG_TTL, compareCells, equalBytes, u16, u64 } from '../../base/cell/index.ts';
+import { TAG_TTL, compareCells, equalBytes, u16, u64, mapKeyOf } from '../../base/cell/index.ts';
 import type { RawCell } from '../../client/index.ts';
 import { SnapshotTooOld, TTL_FOREVER, familySettings } from '../../base/model/index.ts';
 import type { Cell, Result, Scanner, Table, TableSchema } from '../../base/model/index.ts';
 import { isSameColumn, sizeOf } from './copy.ts';
-import { keyText } from './feed_batch.ts';
 
 /** HBase's default for hbase.master.maxclockskew. */
 const CLOCK_SKEW_MS = 30_000;
@@ -74,7 +73,7 @@ export async function isRedundant(
 /** Returns a function that tells whether `cells` has one with a cell's key and value. */
 export function among(cells: readonly RawCell[]): (cell: RawCell) => boolean {
   const keyOf = ({ row, family, qualifier, ts }: RawCell): string =>
-    `${ts} ${row.length} ${keyText(row)}${family}:${keyText(qualifier)}`;
+    `${ts} ${row.length} ${mapKeyOf(row)}${family}:${mapKeyOf(qualifier)}`;
   const values = new Map<string, Uint8Array[]>();
   for (const cell of cells) values.getOrInsert(keyOf(cell), []).push(cell.value);
   return (cell) => values.get(keyOf(cell))?.some((value) => equalBytes(value, cell.value)) === true;
@@ -86,7 +85,7 @@ export const cellsIn = (results: readonly (Result | null)[]): Cell[] =>
 
 /** Returns the rows of the cells, each once. */
 export const rowsOf = (cells: readonly RawCell[]): Uint8Array[] => [
-  ...new Map(cells.map(({ row }) => [keyText(row), row])).values(),
+  ...new Map(cells.map(({ row }) => [mapKeyOf(row), row])).values(),
 ];
 
 /** Returns every version of a local table's rows as of a TSO; nothing if that history is gone. */

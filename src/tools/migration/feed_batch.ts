@@ -1,11 +1,8 @@
 /** Gathers cells of the change feed into writes whose outcome does not depend on retries. */
+import { mapKeyOf } from '../../base/cell/index.ts';
 import type { ClusterConnection } from '../../client/index.ts';
 import type { ChangeCell } from '../../core/feed/index.ts';
 import { BATCH_BYTES, BATCH_CELLS, sizeOf } from './copy.ts';
-
-/** Returns bytes as a string that sorts as they do. */
-export const keyText = (bytes: Uint8Array): string =>
-  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 
 /**
  * A write whose response was lost is sent again, over the part of it that was applied. So a write
@@ -34,10 +31,10 @@ export class FeedBatch {
   /** `isOrdered`: the cell's family has NEW_VERSION_BEHAVIOR, where the order of writes counts. */
   add(cell: ChangeCell, tso: bigint, isOrdered: boolean): void {
     const { table, family, ts, type } = cell;
-    const row = keyText(cell.row);
+    const row = mapKeyOf(cell.row);
     const writes = this.#writes.getOrInsert(table, []);
     const index = isOrdered ? this.#chooseWrite(`${table} ${row}`, tso, type === 'Put') : 0;
-    const key = `${type} ${ts} ${row.length} ${row}${family}:${keyText(cell.qualifier)}`;
+    const key = `${type} ${ts} ${row.length} ${row}${family}:${mapKeyOf(cell.qualifier)}`;
     (writes[index] ??= new Map<string, ChangeCell>()).set(key, cell);
     this.cells++;
     this.bytes += sizeOf(cell);

@@ -1,6 +1,6 @@
 /** Brings the cluster's tables to the state of the local ones at a TSO, and verifies them. */
 import { scanBytes } from '../common/index.ts';
-import { toStringBinary } from '../../base/cell/index.ts';
+import { toStringBinary, mapKeyOf } from '../../base/cell/index.ts';
 import { changesOf } from '../../core/feed/index.ts';
 import type { CommitChange } from '../../core/feed/index.ts';
 import { SnapshotTooOld, familySettings } from '../../base/model/index.ts';
@@ -8,7 +8,7 @@ import type { Cell } from '../../base/model/index.ts';
 import { ROWS_PER_GET, firstDifference } from './compare.ts';
 import { EVERY_VERSION, SAVE_EVERY_MS, copyCells, passesOf } from './copy.ts';
 import { MigrationException } from './errors.ts';
-import { FeedBatch, keyText } from './feed_batch.ts';
+import { FeedBatch } from './feed_batch.ts';
 import { isSameSchema, planTables, unfinishedTables } from './push_plan.ts';
 import type { Step } from './push_plan.ts';
 import { markLog, nameOf, savePushState } from './push_state.ts';
@@ -258,7 +258,7 @@ export class Mirror {
       // The copy has the commit already, or the family was dropped again.
       if (tso <= route.after || isOrdered === undefined) continue;
       batch.add(cell, tso, isOrdered);
-      const rows = this.#changedRows.get(cell.table)?.add(keyText(cell.row));
+      const rows = this.#changedRows.get(cell.table)?.add(mapKeyOf(cell.row));
       if (rows !== undefined && rows.size > CHANGED_ROWS_MAX) this.#changedRows.delete(cell.table);
     }
   }

@@ -3,11 +3,11 @@
  * that it wrote them itself. A table is disabled before that snapshot, so that no write is
  * acknowledged between the snapshot and the truncation or drop.
  */
+import { mapKeyOf } from '../../base/cell/index.ts';
 import type { RawCell } from '../../client/index.ts';
 import { whileDisabled } from '../../base/model/index.ts';
 import type { Cell, PortableConnection } from '../../base/model/index.ts';
 import { among } from './compare.ts';
-import { keyText } from './feed_batch.ts';
 
 export interface Removal {
   /** Asked once the table takes no more writes: whether all its cells are proved to be a copy. */
@@ -45,8 +45,8 @@ export async function snapshotBeforeReplacing(
 
 /** Returns a function that picks the cells which writing `incoming` may overwrite or delete. */
 export function endangeredBy(incoming: readonly RawCell[]): (present: readonly Cell[]) => Cell[] {
-  const familyOf = ({ row, family }: RawCell): string => `${row.length} ${keyText(row)}${family}`;
-  const columnOf = (cell: RawCell): string => `${familyOf(cell)}:${keyText(cell.qualifier)}`;
+  const familyOf = ({ row, family }: RawCell): string => `${row.length} ${mapKeyOf(row)}${family}`;
+  const columnOf = (cell: RawCell): string => `${familyOf(cell)}:${mapKeyOf(cell.qualifier)}`;
   const newest = new Map<string, bigint>();
   for (const cell of incoming) {
     const key = cell.type.startsWith('DeleteFamily') ? familyOf(cell) : columnOf(cell);

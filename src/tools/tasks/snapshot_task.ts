@@ -1,6 +1,6 @@
 /** Snapshots of tables as tasks, so that a running server can be asked for them. */
 import type { Admin, PortableConnection, PortableSnapshot } from '../../base/model/index.ts';
-import { IllegalArgumentException } from '../../base/model/index.ts';
+import { IllegalArgumentException, isTexts } from '../../base/model/index.ts';
 
 export type SnapshotAction =
   | { readonly create: string; readonly tables: readonly string[] }
@@ -34,7 +34,7 @@ export function snapshotActionOf(value: unknown): SnapshotAction {
   > | null;
   const { list, create, tables, delete: gone, clone, to, restore } = action ?? {};
   if (list === null || typeof list === 'string') return { list };
-  if (typeof create === 'string' && isNames(tables)) return { create, tables };
+  if (typeof create === 'string' && isTexts(tables)) return { create, tables };
   if (typeof gone === 'string') return { delete: gone };
   if (typeof clone === 'string' && isTarget(to)) return { clone, to };
   if (typeof restore === 'string') return { restore };
@@ -43,9 +43,6 @@ export function snapshotActionOf(value: unknown): SnapshotAction {
   );
 }
 
-const isNames = (value: unknown): value is readonly string[] =>
-  Array.isArray(value) && value.every((name) => typeof name === 'string');
-
 const isTarget = (value: unknown): value is string | Readonly<Record<string, string>> =>
   typeof value === 'string' ||
-  (typeof value === 'object' && value !== null && isNames(Object.values(value)));
+  (typeof value === 'object' && value !== null && isTexts(Object.values(value)));

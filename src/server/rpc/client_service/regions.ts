@@ -1,7 +1,7 @@
 /** Finds the region that a request names. */
 import type { RegionService, TableState } from '../../../core/engine/index.ts';
 import type { Region } from '../../../storage/region/index.ts';
-import { toStringBinary } from '../../../base/cell/index.ts';
+import { toStringBinary, mapKeyOf } from '../../../base/cell/index.ts';
 import type { ProtoReader } from '../../../protocol/hbase/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import { replicaOf } from '../replicas.ts';
@@ -75,7 +75,7 @@ export class RegionFinder {
     const encoded = encodedNameOf(name);
     const known = this.#known.get(encoded);
     if (known !== undefined && isServed(known)) return known;
-    return this.#system.get(latin1(name)) ?? this.#search(name, encoded);
+    return this.#system.get(mapKeyOf(name)) ?? this.#search(name, encoded);
   }
 
   /** As `find`, for a write. Throws DoNotRetryIOException for a system region. */
@@ -96,7 +96,7 @@ export class RegionFinder {
         return found;
       }
     }
-    const primary = replicaOf(latin1(name))?.primary;
+    const primary = replicaOf(mapKeyOf(name))?.primary;
     if (primary === undefined) throw notServing(name);
     // With one server, a replica is its primary. Its encoded name is unchecked, so it is not
     // cached.
@@ -129,11 +129,7 @@ function encodedNameOf(name: Uint8Array): string {
   const last = name.length - 1;
   const isWhole =
     last > ENCODED_LENGTH && name[last] === DOT && name[last - ENCODED_LENGTH - 1] === DOT;
-  return latin1(isWhole ? name.subarray(last - ENCODED_LENGTH, last) : name);
-}
-
-function latin1(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+  return mapKeyOf(isWhole ? name.subarray(last - ENCODED_LENGTH, last) : name);
 }
 
 /**

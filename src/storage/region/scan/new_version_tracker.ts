@@ -11,6 +11,7 @@ import {
   TYPE_DELETE_COLUMN,
   TYPE_DELETE_FAMILY,
   TYPE_DELETE_FAMILY_VERSION,
+  isLess,
 } from '../../../base/cell/index.ts';
 
 /** Above every write number. */
@@ -195,8 +196,4 @@ function addWrite(puts: number[], writeHigh: number, writeLow: number): void {
     if (puts[i] === writeHigh && puts[i + 1] === writeLow) return;
   }
   puts.push(writeHigh, writeLow);
-}
-
-function isLess(aHigh: number, aLow: number, bHigh: number, bLow: number): boolean {
-  return aHigh < bHigh || (aHigh === bHigh && aLow < bLow);
 }
