@@ -138,11 +138,6 @@ export class ProtoReader {
     return new Uint8Array(buf.buffer, buf.byteOffset + at, end - at);
   }
 
-  /** A copy of the bytes, for who keeps them. */
-  ownBytes(): Uint8Array {
-    return new Uint8Array(this.bytes());
-  }
-
   string(): string {
     return this.stringTo(this.enter());
   }

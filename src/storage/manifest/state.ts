@@ -38,12 +38,10 @@ export function remove<C extends CollectionName>(collection: C, key: KeyOf<C>): 
   return { collection, key };
 }
 
-const NAMES = Object.keys(COLLECTIONS) as CollectionName[];
+export const COLLECTION_NAMES = Object.keys(COLLECTIONS) as CollectionName[];
 const NAME_OF_CODE: ReadonlyMap<number, CollectionName> = new Map(
-  NAMES.map((name) => [COLLECTIONS[name].code, name]),
+  COLLECTION_NAMES.map((name) => [COLLECTIONS[name].code, name]),
 );
-
-export const COLLECTION_NAMES: readonly CollectionName[] = NAMES;
 
 /** One collection: records by key, and in groups where its type has them. Iteration is in order of insertion. */
 class Collection<K extends Key, R> {
@@ -152,7 +150,7 @@ export class ManifestState implements ManifestReader {
    */
   capture(): PutEdit<CollectionName>[] {
     const edits: PutEdit<CollectionName>[] = [];
-    for (const collection of NAMES) {
+    for (const collection of COLLECTION_NAMES) {
       for (const record of this.all<CollectionName>(collection)) {
         edits.push({ collection, record });
       }

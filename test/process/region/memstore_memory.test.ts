@@ -7,16 +7,15 @@ const MODULE = new URL('../../../dist/storage/region/memstore/index.js', import.
 const BYTES = 8 * 1024 * 1024;
 
 test('unreferenced memstores and their images are collected as more are made', () => {
-  const [row, qualifier, value, tags] = ['r', 'q', 'v', ''].map((text) => Buffer.from(text));
+  const [row, qualifier, value, tags] = ['r', 'q', '', ''].map((text) => Buffer.from(text));
   const cell = encode({ row, qualifier, timestamp: 5n, type: 4, write: 1n, value, tags });
   const program = `
-    import assert from 'node:assert';
     import { Memstore, imageCursor } from ${JSON.stringify(MODULE)};
-    const cell = Buffer.from(${JSON.stringify([...cell])});
+    const cell = Buffer.concat([Buffer.from(${JSON.stringify([...cell])}), Buffer.alloc(${BYTES})]);
+    cell.writeUInt32BE(${BYTES}, 4); // The length of the value.
     let most = 0;
     for (let made = 0; made < 80; made++) {
       const store = new Memstore();
-      assert(store.reserve(1, ${BYTES}));
       store.insert(cell, 0, cell.length, 0, 1);
       store.freeze();
       imageCursor(store.sharedImage());

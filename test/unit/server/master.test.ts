@@ -284,7 +284,7 @@ describe('regions', () => {
       message().bytes(1, encodeRegionSpecifier(region!.name)).bool(2, true).finish(),
     );
     expect(info.int(2, -1)).toBe(0);
-    await master.fields('TruncateRegion', message().bytes(1, info.required(1, 'region')).finish());
+    await master.fields('TruncateRegion', message().bytes(1, info.bytes(1)).finish());
     const rows: string[] = [];
     for await (const result of table.scan()) rows.push(Buffer.from(result.row).toString());
     expect(rows).toEqual(['m', 'z']);

@@ -58,8 +58,6 @@ export class Splitter {
   #running: Promise<void> | null = null;
   #isStopped = false;
   failures = 0;
-  /** Counts the automatic splits that found no valid split point. */
-  unsplittable = 0;
 
   constructor(deps: SplitterDependencies) {
     this.#deps = deps;
@@ -242,7 +240,6 @@ export class Splitter {
     const row = middle === null ? null : this.#policyOf(table).splitRow(middle);
     if (row === null || !isInside(region, row)) {
       this.#refused.set(region, sizeOf(region));
-      this.unsplittable++;
       const group = row === null ? 'one row' : `the group ${shownPrefix(table, row)}`;
       const fields = { table: table.name, region: region.encodedName, sizeBytes: sizeOf(region) };
       this.#deps.logger.warn(

@@ -41,15 +41,6 @@ export class Fields {
     return (this.#values.get(number) ?? []).map((value) => bytesOf(number, value)!);
   }
 
-  /** Throws DoNotRetryIOException when a required field is absent. */
-  required(number: number, name: string): Uint8Array {
-    const value = this.bytes(number);
-    if (value === null) {
-      throw new DoNotRetryIOException(`Message missing required fields: ${name}`);
-    }
-    return value;
-  }
-
   text(number: number): string | null {
     const value = this.bytes(number);
     return value === null ? null : Buffer.from(value).toString('utf8');
@@ -130,11 +121,6 @@ export class MessageWriter {
 
   text(number: number, value: string | null | undefined): this {
     if (value !== null && value !== undefined) this.#writer.string(number, value);
-    return this;
-  }
-
-  texts(number: number, values: Iterable<string>): this {
-    for (const value of values) this.text(number, value);
     return this;
   }
 

@@ -49,8 +49,6 @@ import { SortedIndex } from './sorted_index.ts';
 import { countEdit, emptyStats } from './stats.ts';
 import type { MemstoreStats } from './stats.ts';
 
-/** The most that a cell takes in a slab beside its KeyValue: headers and alignment. */
-const RESERVE_OVERHEAD = 35;
 /**
  * A native copy into shared memory may go byte by byte, so a word loop is faster up to this size.
  */
@@ -111,7 +109,7 @@ export class Memstore {
     return this.#parts.stats.cellBytes;
   }
 
-  /** Bytes of slabs and indexes. Changes only with `reserve`, `insert` and `append`. */
+  /** Bytes of slabs and indexes. Changes only with `insert` and `append`. */
   get heapBytes(): number {
     return this.#parts.slabs.bytes + this.#indexBytes;
   }
@@ -119,19 +117,6 @@ export class Memstore {
   /** Rows that are not in the ordered index yet. */
   get backlogRows(): number {
     return this.#parts.backlog.count;
-  }
-
-  get isFrozen(): boolean {
-    return this.#frozen;
-  }
-
-  /**
-   * Allocates for `cellCount` KeyValues of together `cellBytes` bytes, so that their inserts cannot
-   * fail. Reservations do not add up. Returns false, with nothing changed, if the memstore's limit
-   * (slabs.ts) or the machine's memory does not allow it.
-   */
-  reserve(cellCount: number, cellBytes: number): boolean {
-    return this.#parts.slabs.reserve(cellBytes + cellCount * RESERVE_OVERHEAD);
   }
 
   /**

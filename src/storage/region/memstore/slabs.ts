@@ -34,7 +34,7 @@ export const SLAB_SIZE = 2097152;
 const SLAB_COUNT_MAX = 8192;
 
 const SLAB_SIZE_MIN = 8192;
-/** A cell (or reservation) of this size gets a slab of just its size, so that no slab wastes more than a quarter. */
+/** A cell of this size gets a slab of just its size, so that no slab wastes more than a quarter. */
 const LARGE_SIZE = 524288;
 const ALIGNMENT = 4;
 const EMPTY = new Uint8Array(0);
@@ -86,23 +86,6 @@ export class Slabs {
   #older: OpenSlab = { number: 0, used: 0, size: 0 };
   #newer: OpenSlab = { number: 0, used: 0, size: 0 };
   #nextSize = SLAB_SIZE_MIN;
-
-  /**
-   * Makes sure that cells of together `size` bytes (sum of `slabSizeOf`) can be placed without allocating.
-   * False if the limit of slabs or the machine's memory forbids it; then nothing has changed.
-   */
-  reserve(size: number): boolean {
-    if (freeBytesOf(this.#older) >= size || freeBytesOf(this.#newer) >= size) return true;
-    if (this.blocks.length + Math.ceil((size + ALIGNMENT) / SLAB_SIZE) > SLAB_COUNT_MAX)
-      return false;
-    try {
-      this.#open(size);
-      return true;
-    } catch (error) {
-      if (error instanceof RangeError) return false;
-      throw error;
-    }
-  }
 
   /** Gives the ref of `size` fresh bytes (from `slabSizeOf`). Allocates a slab if none has room. */
   place(size: number): number {

@@ -63,10 +63,6 @@ export class SortedIndex {
     return this.#pool.bytes + this.#nodeCount * NODE_OVERHEAD;
   }
 
-  get root(): IndexNode {
-    return this.#root;
-  }
-
   /** Finds the first entry at or after the probe. `at` may be the leaf's count: then it is the next leaf's first, if any. */
   find(): void {
     let node = this.#root;

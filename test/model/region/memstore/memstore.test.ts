@@ -511,12 +511,7 @@ describe('whole stores', () => {
       ...plainCell(`row${String(i).padStart(2, '0')}`, BigInt(i)),
       value: Buffer.alloc([10, 600_000, 100, 2_500_000, 150_000][i % 5]!, i),
     }));
-    for (const cell of cells) {
-      expect(store.reserve(1, encode(cell).length)).toBe(true);
-      const before = store.heapBytes;
-      put(store, cell);
-      expect(store.heapBytes - before).toBeLessThan(10_000); // The slab was there already.
-    }
+    for (const cell of cells) put(store, cell);
     const read = all(store.cursor());
     expect(read.length).toBe(cells.length);
     for (const [i, cell] of read.entries()) expect(cell.value.equals(cells[i]!.value)).toBe(true);
@@ -524,31 +519,11 @@ describe('whole stores', () => {
     expect(all(imageCursor(structuredClone(store.sharedImage()))).length).toBe(cells.length);
   });
 
-  test('a reservation holds for all cells of a commit', () => {
-    const store = new Memstore();
-    const lengths = [10, 700_000, 30, 5_000_000, 90_000, 1_999_999, 3];
-    const cells = lengths.map((length, i) => ({
-      ...plainCell(`r${i}`, 1n),
-      value: Buffer.alloc(length, i),
-    }));
-    const bytes = cells.reduce((sum, cell) => sum + encode(cell).length, 0);
-    put(store, plainCell('a', 1n));
-    expect(store.reserve(cells.length, bytes)).toBe(true);
-    const before = store.heapBytes;
-    for (const cell of cells) put(store, cell);
-    expect(store.heapBytes - before).toBeLessThan(1000);
-    for (const [i, cell] of all(store.cursor()).slice(1).entries()) {
-      expect(cell.value.equals(cells[i]!.value)).toBe(true);
-    }
-    expect(store.reserve(1, 20_000_000_000)).toBe(false);
-  });
-
   test('a frozen store takes no cell, and a live one gives no image', () => {
     const store = new Memstore();
     put(store, plainCell('r', 1n));
     expect(() => store.sharedImage()).toThrow(InvariantError);
     store.freeze();
-    expect(store.isFrozen).toBe(true);
     expect(() => put(store, plainCell('s', 1n))).toThrow(InvariantError);
     expect(store.sharedImage()).toBe(store.sharedImage());
   });
