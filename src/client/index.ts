@@ -31,12 +31,7 @@ export type { SharedConnection } from './cellar/shared.ts';
 export { encodeCellBlock } from './hbase/cells.ts';
 export type { RawCell } from './hbase/cells.ts';
 export { scanWithRecordTtls } from './hbase/record_ttls.ts';
-export type {
-  ClusterConnection,
-  ClusterRegion,
-  ClusterTable,
-  ServerCall,
-} from './hbase/connection.ts';
+export type { ClusterConnection, ClusterRegion, ClusterTable } from './hbase/connection.ts';
 export { connect } from './connect.ts';
 export type { RemoteConnection } from './connect.ts';
 export {

@@ -2,13 +2,8 @@
 export * from './filter.ts';
 export * from './builders.ts';
 export { filterMaker, fuzzyPatterns, makeFilter } from './build.ts';
-export {
-  REGEX_FLAGS_DEFAULT,
-  comparatorOf,
-  comparisonOf,
-  parseDecimal,
-} from './build_comparator.ts';
-export type { Comparator, Comparison } from './comparators.ts';
+export { REGEX_FLAGS_DEFAULT, comparatorOf, parseDecimal } from './build_comparator.ts';
+export type { Comparator } from './comparators.ts';
 export { ignoresDeadRows } from './dead_rows.ts';
 export { describeFilter } from './describe.ts';
 export { FILTER_SHAPES, FILTER_TYPES } from './fields.ts';

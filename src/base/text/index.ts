@@ -16,11 +16,5 @@ export type { Sampled } from './dialect.ts';
 export { LineDecoder, decodeText, decodeWhole } from './encoding.ts';
 export { UnreadableFileException } from './errors.ts';
 export { findJsonError, parseExactJson } from './json.ts';
-export { TextReader, readLines, type TextLine } from './reader.ts';
-export {
-  RECORD_LENGTH_MAX,
-  isBlank,
-  readRecords,
-  type Dialect,
-  type TextRecord,
-} from './records.ts';
+export { TextReader, readLines } from './reader.ts';
+export { isBlank, readRecords, type Dialect, type TextRecord } from './records.ts';

@@ -13,7 +13,6 @@ export { changesOf } from './change_feed.ts';
 export type {
   Change,
   ChangeCell,
-  ChangeType,
   ChangedTable,
   ChangesOptions,
   CommitChange,
@@ -27,4 +26,4 @@ export type { ReaderErrorCode } from './errors.ts';
 export { LeasedPins } from './leased_pins.ts';
 export { touchedRows } from './touched_rows.ts';
 export { followRows } from './row_feed.ts';
-export type { RowChange, RowChanges, RowFeedOptions } from './row_feed.ts';
+export type { RowChanges, RowFeedOptions } from './row_feed.ts';

@@ -10,6 +10,4 @@ export {
   META_REGION_NAME,
   META_TABLE,
   NAMESPACE_TABLE,
-  SystemTables,
-  fullName,
 } from './system_tables.ts';

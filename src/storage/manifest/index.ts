@@ -26,9 +26,7 @@ export {
   ManifestState,
   packEdit,
   put,
-  type PutEdit,
   remove,
-  type RemoveEdit,
 } from './state.ts';
 export * from './manifest.ts';
 export * from './log_bounds.ts';

@@ -4,7 +4,6 @@
  */
 export { MutationBuffer, POOLED_SIZE_MAX, hashBytes } from './mutation_buffer.ts';
 export type { OldCells } from './mutation_buffer.ts';
-export { RowLocks } from './row_locks.ts';
 export { Store } from './store.ts';
 export type { HistoryFile, SourceOptions } from './store.ts';
 export { cutDeadEdit, cutDeadRanges } from './dead/cut.ts';
@@ -14,16 +13,15 @@ export type { OverlaidStore } from './own/own_family.ts';
 export type { OwnCell } from './own/sorted_cells.ts';
 export { StoreTally } from './explain_sources.ts';
 export { FileWindow } from './file_window.ts';
-export { RetiredFileException, StoreFile } from './store_file.ts';
+export { StoreFile } from './store_file.ts';
 export type { FileContext } from './store_file.ts';
-export type { StoreFileInfo } from './store_file_info.ts';
 export { rewriteEachJob, rewriteJob } from './rewrite.ts';
-export type { RewriteFile, RewriteInput, RewriteOutput } from './rewrite.ts';
+export type { RewriteInput, RewriteOutput } from './rewrite.ts';
 export { findDropScope, mayJudge } from './drop_rule.ts';
 export type { DropRule } from './drop_rule.ts';
 export { historyMergeJob } from './history_merge.ts';
-export type { HistoryInput, HistoryMergeInput, HistoryMergeOutput } from './history_merge.ts';
-export { DroppedAfter, TAG_DROP_TSO } from './drop_tag.ts';
+export type { HistoryMergeOutput } from './history_merge.ts';
+export { DroppedAfter } from './drop_tag.ts';
 export { rowRangeOf } from './row_range_source.ts';
 export {
   COMPACTION_RULES,
@@ -32,7 +30,7 @@ export {
   isOffPeak,
   selectCompaction,
 } from './compaction_policy.ts';
-export type { CompactionCandidate, CompactionRules, OffPeakHours } from './compaction_policy.ts';
+export type { CompactionRules, OffPeakHours } from './compaction_policy.ts';
 export { Region, regionIndexOf } from './region.ts';
 export { RegionVersion } from './region_version.ts';
 export * from './scan/index.ts';

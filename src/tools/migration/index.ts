@@ -12,7 +12,6 @@
  */
 export { connectToCluster } from './cluster_link.ts';
 export type { ClusterOptions } from './cluster_link.ts';
-export { MigrationException } from './errors.ts';
 export { cancelPush, pushStatus, pushStore } from './push.ts';
 export type { PushOptions, PushReport, PushStatus } from './push.ts';
 export type { PushAction } from './push_plan.ts';

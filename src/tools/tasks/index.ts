@@ -8,4 +8,3 @@ export type { Task, TaskResults, TaskWork } from './task_types.ts';
 export { checkLines, engineLines } from './check_task.ts';
 export type { CheckLine } from './check_task.ts';
 export { resultsOf } from './read_task.ts';
-export type { ReadReport, ReadRows, ReadTask } from './read_task.ts';

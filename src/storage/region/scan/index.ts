@@ -26,19 +26,18 @@
  * schema use cell cursors. A cursor holds the block that it has loaded, so a read makes progress
  * with a cache of any size.
  */
-export { MergeSource, mergeOf } from './merge_source.ts';
+export { mergeOf } from './merge_source.ts';
 export { CellBatch, PackedCell } from './cell_batch.ts';
 export { compareCellToKey } from './keys.ts';
 export type { BatchLimits, CellLayout, ResultForm } from './cell_batch.ts';
 export type { RowSink } from './row_sink.ts';
 export { RegionScanner, checkBatch } from './region_scanner.ts';
-export type { RegionRows, RegionScanOptions, ScanStore } from './region_scanner.ts';
+export type { RegionRows } from './region_scanner.ts';
 export { RowCursorPool } from './rows/row_cursor_pool.ts';
 export { RowScanner } from './rows/row_scanner.ts';
 export type { CellScanOptions, RowSearch } from './rows/row_scanner.ts';
 export { openStores, selectFamily } from './selection.ts';
 export type { ReadMoment, ReadableStore } from './selection.ts';
-export { CellTally } from './explain_cells.ts';
 export { PointReader } from './point_reader.ts';
 export { PAUSED, type PointState } from './point_store.ts';
 export type { PointStoreDependencies } from './point_store.ts';

@@ -8,7 +8,7 @@ import { FolderStorage } from './folder_storage.ts';
 import type { BackupStorage } from './storage.ts';
 
 export { refuseUrlAsPath } from './folder_storage.ts';
-export { type ExpectedKeys, expectKeys } from './key.ts';
+export { expectKeys } from './key.ts';
 export type * from './storage.ts';
 
 /** Returns the storage at `dest`, without I/O. Throws IllegalArgumentException for a bad URL. */
