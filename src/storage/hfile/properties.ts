@@ -25,7 +25,6 @@ export const INFO_TIMERANGE = 'TIMERANGE';
 export const INFO_EARLIEST_PUT_TS = 'EARLIEST_PUT_TS';
 export const INFO_MAX_SEQ_ID = 'MAX_SEQ_ID_KEY';
 export const INFO_MAJOR_COMPACTION = 'MAJOR_COMPACTION_KEY';
-export const INFO_EXCLUDE_FROM_MINOR = 'EXCLUDE_FROM_MINOR_COMPACTION';
 export const INFO_COMPACTION_EVENT = 'COMPACTION_EVENT_KEY';
 export const INFO_HISTORICAL = 'HISTORICAL';
 export const INFO_BULKLOAD_TIMESTAMP = 'BULKLOAD_TIMESTAMP';
@@ -61,7 +60,6 @@ export interface HFileProperties {
   /** False: not stated. */
   readonly hasOnlyPuts: boolean;
   readonly isMajorCompacted: boolean;
-  readonly isExcludedFromMinorCompaction: boolean;
   /** No put has another qualifier than these, which are in byte order. Null: not stated. */
   readonly qualifiers: readonly Uint8Array[] | null;
 }
@@ -95,7 +93,6 @@ export function readProperties(info: FileInfo): HFileProperties {
     earliestPutMs: long(info, INFO_EARLIEST_PUT_TS),
     maxSequenceId: long(info, INFO_MAX_SEQ_ID),
     isMajorCompacted: isTrue(info.get(INFO_MAJOR_COMPACTION)),
-    isExcludedFromMinorCompaction: isTrue(info.get(INFO_EXCLUDE_FROM_MINOR)),
     qualifiers: qualifiers === undefined ? null : decodeColumnSet(qualifiers),
   };
 }

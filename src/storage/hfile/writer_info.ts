@@ -22,7 +22,6 @@ import {
   INFO_DELETE_FAMILY_COUNT,
   INFO_EARLIEST_PUT_TS,
   INFO_ENCODING,
-  INFO_EXCLUDE_FROM_MINOR,
   INFO_HISTORICAL,
   INFO_KEY_OF_BIGGEST_CELL,
   INFO_KEY_VALUE_VERSION,
@@ -225,7 +224,6 @@ export interface InfoOptions {
   readonly maxSequenceId?: bigint;
   /** MAJOR_COMPACTION_KEY. */
   readonly isMajorCompaction?: boolean;
-  readonly isExcludedFromMinorCompaction?: boolean;
   /** Further file info. Keys are ASCII and do not begin with `hfile.`. */
   readonly extraInfo?: ReadonlyMap<string, Uint8Array>;
 }
@@ -264,7 +262,6 @@ export function fileInfoOf(
   info.set(INFO_MAJOR_COMPACTION, flag(options.isMajorCompaction ?? false));
   info.set(INFO_HISTORICAL, flag(false));
   if (!info.has(INFO_COMPACTION_EVENT)) info.set(INFO_COMPACTION_EVENT, Buffer.from('PBUF'));
-  if (options.isExcludedFromMinorCompaction === true) info.set(INFO_EXCLUDE_FROM_MINOR, flag(true));
   if (options.maxSequenceId !== undefined) info.set(INFO_MAX_SEQ_ID, long(options.maxSequenceId));
   if (options.hasTags === true) {
     info.set(INFO_MAX_TAGS_LEN, int(statistics.tagsLengthMax));
