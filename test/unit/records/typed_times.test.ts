@@ -1,6 +1,13 @@
 /** A typed write that resolves can be read, and with several versions each commit is one of them. */
 import { describe, expect, test, vi } from 'vitest';
-import { codecs, declareTable, orderedKey, required, typedTable } from '../../../src/index.ts';
+import {
+  codecs,
+  declareTable,
+  mapOf,
+  orderedKey,
+  required,
+  typedTable,
+} from '../../../src/index.ts';
 import { TestClock, openTestStore } from '../../../src/testing/index.ts';
 import { outcomeOf, reach, reachStore } from '../../support/ways.ts';
 
@@ -172,6 +179,21 @@ test('under a TestClock, a busy record keeps its versions and moves no other', a
   expect(await t.history('untyped', 'note')).toHaveLength(1);
   await many(100, (temp) => t.put('busy', { temp }));
   expect(await t.history('busy', 'temp')).toHaveLength(120);
+});
+
+test('puts of different keys of a map share a millisecond, and each key keeps its versions', async () => {
+  const db = await openTestStore({ clock: new TestClock(1e12) });
+  const t = await declareTable(db, {
+    name: 'rooms',
+    versions: 5,
+    fields: { seen: mapOf(codecs.int) },
+  });
+  const puts = (n) =>
+    Array.from({ length: 200 }, (_, i) => ({ put: 'a', values: { seen: { [i]: n } } }));
+  await t.batch([...puts(1), ...puts(2)]);
+  const { cells } = await t.raw.get('a', { versions: 5 });
+  expect(cells).toHaveLength(400);
+  expect(new Set(cells.map(({ ts }) => ts)).size).toBeLessThanOrEqual(3);
 });
 
 test('awaited puts do not take their record ahead of the clock', async () => {
