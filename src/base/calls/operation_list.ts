@@ -82,6 +82,11 @@ export class OperationList {
     return this.#failure ?? this.#rejections?.find(isUnhandled) ?? outcome;
   }
 
+  /** Whether `work` has returned or thrown. */
+  get hasReturned(): boolean {
+    return this.#hasReturned;
+  }
+
   /** Whether later operations wait for a write. */
   get hasWrites(): boolean {
     return this.#writes > 0;
