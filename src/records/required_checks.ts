@@ -102,7 +102,7 @@ function uncheckedFields(described: TableSchema, schema: RecordSchema): Field[] 
 
 /**
  * Returns the result of `lateFields` once a declaration is saved. `lack` is the result of `findLack`.
- * A field that it requires anew is late, unless a row is or may become a leftover without it.
+ * A field that it newly requires is late, unless a row is or may become a leftover without it.
  */
 export async function planLateFields(
   table: Reader,
