@@ -33,6 +33,13 @@ interface Effects {
 const writesToMissingFamily = (step: WorkStep) =>
   'row' in step && step.kind !== 'get' && step.flaw?.in === 'family';
 
+/**
+ * Returns the table as a client's calls reach it. Their bare target covers its region, and unlike a
+ * region's name it outlasts a split. The library under test does not export these classes.
+ */
+const asClient = ({ db, table }): Context['table'] =>
+  table.constructor.own(table, db.mistakes.constructor.IGNORED);
+
 export async function runTransaction(context: Context, step: TransactStep) {
   await context.settle();
   const effects: Effects = {
@@ -54,12 +61,12 @@ export async function runTransaction(context: Context, step: TransactStep) {
     attempts.push(new Attempt(context, table, effects));
     return attempts.at(-1)!.run(step);
   };
-  // Without a split policy, a bare target reaches the rows that begin with it, and '' its region.
-  const target = step.bare ? prefix : '';
+  // Without a split policy, a bare target reaches the rows that begin with it.
+  const [target, table] = step.bare ? [prefix, context.table] : ['\0', asClient(context)];
   const call = args.pass(() =>
     prefix === undefined
       ? context.db.transact((tx) => work(tx.table(context.name)), options)
-      : context.table.transact(target!, work, options),
+      : table.transact(target!, work, options),
   );
   const outcome = await outcomeOf(call, (result) => result.value);
   const last = attempts.at(-1);

@@ -181,7 +181,7 @@ describe.each([...WAYS, 'native'] as const)('mistakes on %s', (way) => {
       ['none', 'a/', 'a/1', 'done'],
       ['none', 'a/1', 'a/2', REFUSED],
       ['none', 'a/1', 'a/1', 'done'],
-      ['none', '', 'b', 'done'],
+      ['none', '', 'b', 'IllegalArgumentException'],
       ['none', { region }, 'c', 'done'],
       ['slash', 'a/1', 'a/2', 'done'],
       ['slash', 'a/', 'b/1', REFUSED],

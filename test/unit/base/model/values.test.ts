@@ -33,7 +33,7 @@ test('values', () => {
   expect(toStringBinary(toValueBytes(-2n))).toBe('\\xFF\\xFF\\xFF\\xFF\\xFF\\xFF\\xFF\\xFE');
   expect(toStringBinary(toValueBytes('é'))).toBe('\\xC3\\xA9');
   expect(() => toValueBytes(2n ** 63n)).toThrow('Value 9223372036854775808 does not fit 64 bits');
-  expect(() => toValueBytes(1.5 as never, 'f:a')).toThrow(
-    'f:a must be bytes, a string or a bigint, not 1.5',
+  expect(() => toValueBytes(1.5 as never)).toThrow(
+    'Value must be bytes, a string or a bigint, not 1.5',
   );
 });
