@@ -2,7 +2,6 @@
  * Runs one transaction beside a draft of the model. Its operations take effect in the order of
  * their calls, the commit waits for all of them, and a failure aborts it unless `work` handles it.
  */
-import { outsideWork } from '../../../src/base/calls/index.ts';
 import type { TransactTable, WorkOptions } from '../../../src/index.ts';
 import { Arguments } from './arguments.ts';
 import { makeCall } from './calls.ts';
@@ -220,7 +219,7 @@ class Attempt {
     effects.done.add(step);
     if (step.kind === 'event') {
       effects.isInterrupted ||= ['handOver', 'crash'].includes(step.event.kind);
-      await outsideWork(() => context.cause(step.event));
+      await context.cause(step.event);
       effects.regionStarts &&= await context.regionStarts();
     } else {
       effects.closing = context.leave(context.db.close());
@@ -242,10 +241,9 @@ class Attempt {
 
   /** As another connection of this process would, whose calls are not refused for being beside `tx`. */
   async #incrementOutside(row: string, isNested = false) {
-    const { db, table, model, name } = this.#context;
-    if (isNested)
-      await outsideWork(() => db.transact((tx) => tx.table(name).increment(row, { 'f:n': 1 })));
-    else await outsideWork(() => table.increment(row, { 'f:n': 1 }));
+    const [{ model }, table] = [this.#context, asClient(this.#context)];
+    if (isNested) await table.transact(row, (tx) => tx.increment(row, { 'f:n': 1 }));
+    else await table.increment(row, { 'f:n': 1 });
     const [, cells] = apply(model.cellsOf(row), {
       kind: 'increment',
       row,
