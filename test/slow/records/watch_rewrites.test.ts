@@ -5,18 +5,19 @@ import { open } from '../../../src/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { TestClock } from '../../../src/testing/index.ts';
 import { EAGER } from '../../support/local_reads.ts';
-import { PATIENT } from '../../support/processes.ts';
 import { copyOf, holdInstall, textOf, watchOf } from '../../support/watch.ts';
 import { WAYS, reachStore } from '../../support/ways.ts';
 
 const HOUR = 3_600_000;
+/** Shorter than a test's timeout, so that a wrong copy fails by its assertion. */
+const WAIT = { timeout: 30_000, interval: 20 };
 const major = (db) => db.admin.compact('t', { major: true });
 
 const expectCopy = (copy, records, resets = 0) =>
   vi.waitFor(() => {
     expect(copy).toMatchObject({ isReady: true, error: null, strays: [], resets });
     expect(Object.fromEntries(copy.records)).toEqual(records);
-  }, PATIENT);
+  }, WAIT);
 
 async function start() {
   const clock = new TestClock();
