@@ -17,7 +17,7 @@ import type { IndexHolder } from '../base/model/index.ts';
 import { familyTtlMs } from './expiry/expiry_rule.ts';
 
 /** Stored in tables: this never changes. */
-const LATE_ATTRIBUTE = 'CELLAR_LATE_FIELDS';
+export const LATE_ATTRIBUTE = 'CELLAR_LATE_FIELDS';
 const LATE_VERSION = 1;
 
 function storedNames({ attributes }: IndexHolder): string[] {

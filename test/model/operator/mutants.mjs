@@ -373,6 +373,20 @@ export const OPERATOR_MUTANTS = [
     to: '',
   },
   {
+    name: 'a standby keeps its old schema',
+    theme: 'cron',
+    file: 'src/tools/export/tables/replace.ts',
+    from: 'replace ? wantedSchema(store, own, options) : copy;',
+    to: 'copy;',
+  },
+  {
+    name: 'an import overlooks the writes of a failover',
+    theme: 'cron',
+    file: 'src/tools/export/tables/own_changes.ts',
+    from: "mark.state === 'written' || this.#hasCommitAfter(mark.tso)",
+    to: 'false',
+  },
+  {
     name: 'an export from cron lacks deletes in silence',
     theme: 'cron',
     file: 'src/core/engine/state/delete_markers.ts',

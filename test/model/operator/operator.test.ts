@@ -36,6 +36,12 @@ test.each(seeds(10))('the copies of cron are complete, seed %i', async (seed) =>
   expect(done['copied']).toBeGreaterThan(0);
 });
 
+test('a standby follows deploys, and keeps its writes after a failover', async () => {
+  const { done } = await run(1, 4 * OPERATOR_STEPS_DEFAULT, 'cron');
+  expect(done['altered']).toBeGreaterThan(0);
+  expect(done['kept after a failover']).toBeGreaterThan(0);
+});
+
 test.each([
   ["a push of one table leaves another store's table to that store", 634200522, undefined],
   ['a copy without cells takes a new chain', 38814479, 'cron'],

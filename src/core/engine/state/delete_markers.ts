@@ -125,7 +125,8 @@ export async function recordExport(
   return histories.map((history) => history && { ...history, receipt, receipts });
 }
 
-function findPurgedTso(manifest: Manifest, table: TableState): bigint {
+/** Returns a TSO after which every delete still has its marker. */
+export function findPurgedTso(manifest: Manifest, table: TableState): bigint {
   const saved = manifest.get('setting', PURGED + table.id)?.value;
   if (saved !== undefined) return BigInt(saved);
   // Releases up to 0.6.0 and backups have no record, so any of their compactions may have purged.

@@ -101,6 +101,8 @@ export interface ExportManifest {
   readonly dir?: string;
   /** In the result of an export with the option `incremental`: why it is a full one, if it is. */
   readonly whyFull?: string;
+  /** In the result of a raw export with a start time: the store has lost deletes of its range. */
+  readonly lacksDeletes?: true;
 }
 
 /** Returns the names of the tables that an export has, or has left out as disabled. */

@@ -152,7 +152,9 @@ export async function exportTables(
   if (options.incremental === undefined) {
     const earlier = await readSince(env, options);
     return withPlan(store, work, tables, options, earlier, async ({ lost, write }) => {
-      if (earlier === null || lost === null) return write(out);
+      if (lost === null) return write(out);
+      if (earlier === null)
+        return { ...(await write(out)), ...(!lost.isGuess && { lacksDeletes: true }) };
       throw new DoNotRetryIOException(
         `cannot export the changes since ${options.since}: ${lost.text}; ${lost.remedy}`,
       );

@@ -22,12 +22,14 @@ import {
 import type { Connection, TableSchema } from '../../../base/model/index.ts';
 import { pinFolder } from '../../../storage/manifest/index.ts';
 import { DeferredRows } from './deferred_rows.ts';
-import { describeDropped, mustEmpty, readChainImport, type ChainImport } from './import_chain.ts';
+import { describeDropped, readChainImport, type ChainImport } from './import_chain.ts';
 import { advancePosition, beginPosition, describeGap, readPosition } from './import_position.ts';
 import { chainsOf, chooseTables, createTable, describeGaps } from './import_targets.ts';
-import { exportedOf, missingTables, specOf } from './import_targets.ts';
+import { exportedOf, hasRows, missingTables, specOf } from './import_targets.ts';
 import type { Chosen } from './import_targets.ts';
-import { findSchemaDrift } from './schema_drift.ts';
+import { describeDrift } from './copy_schema.ts';
+import { alterTable, emptyTable, markImport, planReplacements } from './replace.ts';
+import type { Replacement } from './replace.ts';
 import { entryFault } from '../../common/checked_file.ts';
 import { sideBySide, Work } from '../../common/index.ts';
 import { checkExportPart } from '../formats/export_part.ts';
@@ -60,7 +62,9 @@ export async function importTables(
   }
   const chosen = chooseTables(sources, options);
   const missing = await missingTables(store, chosen, options);
-  const replaced = await findReplaced(store, chosen, missing, options);
+  if (options.replace === true) checkReplaceable(store, chosen);
+  const existing = chosen.filter(({ target }) => !missing.has(target));
+  const replaced = await planReplacements(store, work, existing, options);
   const gaps = await findGaps(store, chosen, missing);
   if (options.skipVerify !== true || replaced.length > 0) {
     for (const source of sources) await checkFiles(work, source);
@@ -80,8 +84,12 @@ export async function importTables(
   const refuse = async (error: unknown): Promise<never> => {
     throw await explain(error);
   };
-  await prepareTargets(context, chosen, missing).catch(refuse);
-  for (const target of replaced) await store.admin.truncateTable(target);
+  await prepareTargets(context, plan).catch(refuse);
+  // The checks may have taken minutes, in which a program may have begun to use a table.
+  if (replaced.length > 0) await planReplacements(store, work, existing, options);
+  for (const one of replaced) await emptyTable(store, one);
+  await markImport(context, 'begun');
+  for (const one of replaced) await alterTable(store, one);
   const chains = await writeTables(context, plan).catch(async (error: unknown) => {
     throw await addKept(context, plan, await explain(error));
   });
@@ -98,42 +106,24 @@ interface ImportPlan {
   readonly chosen: readonly Chosen[];
   /** The tables to create. */
   readonly missing: ReadonlyMap<string, TableSchema>;
-  /** The tables to empty. */
-  readonly replaced: readonly string[];
+  readonly replaced: readonly Replacement[];
   /** Has every source, in order, with the warnings of its check. */
   readonly warnings: ReadonlyMap<ImportSource, readonly string[]>;
   /** The warning of each range of times that does not adjoin what its table has. */
   readonly gaps: ReadonlyMap<Chosen, string>;
 }
 
-/** Returns the tables to empty. Throws as `mustEmpty` does, and IllegalArgumentException. */
-async function findReplaced(
-  store: Connection | RemoteConnection,
-  chosen: readonly Chosen[],
-  missing: ImportPlan['missing'],
-  { replace = false }: ImportOptions,
-): Promise<string[]> {
+/** Throws IllegalArgumentException unless the store can know which exports its tables have. */
+function checkReplaceable(store: Connection | RemoteConnection, chosen: readonly Chosen[]): void {
   const bare = chosen.find(({ source }) => source.manifest === null);
-  if (replace && (bare !== undefined || !(store instanceof EmbeddedConnection))) {
-    const why =
-      bare === undefined
-        ? 'an import over an hbase+… URL does not know which exports a table has'
-        : `${bare.source.dir} does not say which store it is from`;
-    throw new IllegalArgumentException(
-      `cannot replace a table: ${why}. Truncate the table, and import without --replace`,
-    );
-  }
-  if (!(store instanceof EmbeddedConnection)) return [];
-  const existing = chosen.filter(({ target }) => !missing.has(target));
-  const replaced: string[] = [];
-  for (const [target, own] of Map.groupBy(existing, (one) => one.target)) {
-    if (
-      await mustEmpty(store.engine, chainsOf(own), replace, (raw) => hasRows(store, target, raw))
-    ) {
-      replaced.push(target);
-    }
-  }
-  return replaced;
+  if (bare === undefined && store instanceof EmbeddedConnection) return;
+  const why =
+    bare === undefined
+      ? 'an import over an hbase+… URL does not know which exports a table has'
+      : `${bare.source.dir} does not say which store it is from`;
+  throw new IllegalArgumentException(
+    `cannot replace a table: ${why}. Truncate the table, and import without --replace`,
+  );
 }
 
 /**
@@ -168,15 +158,6 @@ async function findGaps(
   return gaps;
 }
 
-/** With `raw`, delete markers and expired cells count too. */
-const hasRows = async (
-  store: Connection | RemoteConnection,
-  table: string,
-  raw: boolean = false,
-): Promise<boolean> =>
-  (await store.admin.tableExists(table)) &&
-  (await store.table(table).scan({ limit: 1, raw }).toArray()).length > 0;
-
 /** Returns null unless the exports are of a series, and the store can remember their import. */
 function chainImportOf(
   { store, options }: ImportContext,
@@ -193,10 +174,11 @@ async function addKept(
   { chosen, replaced }: ImportPlan,
   error: unknown,
 ): Promise<unknown> {
-  if (replaced.length > 0) {
+  const emptied = replaced.flatMap(({ target, isEmptied }) => (isEmptied ? target : []));
+  if (emptied.length > 0) {
     return withKept(
       error,
-      `The import has emptied ${replaced.join(', ')}, and is incomplete: run it again to add the rest`,
+      `The import has emptied ${emptied.join(', ')}, and is incomplete: run it again to add the rest`,
     );
   }
   const kept: string[] = [];
@@ -280,6 +262,7 @@ async function writeTables(
     await endImport(store, chosen, options);
     for (const { remembered } of chains) await remembered?.finish();
     for (const one of chosen) await advancePosition(store.engine, one);
+    await markImport(context, 'ended');
   }
   return chains;
 }
@@ -297,20 +280,18 @@ async function finishTables(
   });
   const results: ImportedTable[] = [];
   for (const { chain, target, counts } of chains) {
-    const { texts, hasOtherTtl } = await describeChain(
-      context,
-      chain,
-      warnings,
-      missing.has(target),
-    );
-    const all = [...chain.flatMap((one) => gaps.get(one) ?? []), ...texts];
+    const { texts, hasDrift } = await describeChain(context, chain, warnings, missing.has(target));
+    const lacks = chain.flatMap((one) => gaps.get(one) ?? []);
+    const all = [...lacks, ...texts];
+    const { isEmptied, altered = [] } = replaced.find((one) => one.target === target) ?? {};
     const late = indexes.get(target);
     const builtIndexes = [...(context.built.get(target) ?? []), ...(late?.builtIndexes ?? [])];
     const built = { ...late, ...(builtIndexes.length > 0 && { builtIndexes }) };
     results.push({
       table: target,
-      ...(replaced.includes(target) && { emptied: true }),
-      ...(hasOtherTtl && { diverged: true }),
+      ...(isEmptied === true && { emptied: true }),
+      ...(altered.length > 0 && { altered }),
+      ...((hasDrift || lacks.length > 0) && { diverged: true }),
       ...counts,
       ...built,
       ...(all.length > 0 && { warnings: all }),
@@ -325,26 +306,25 @@ async function describeChain(
   chain: readonly Chosen[],
   checked: ReadonlyMap<ImportSource, readonly string[]>,
   isCreated: boolean,
-): Promise<{ texts: string[]; hasOtherTtl: boolean }> {
+): Promise<{ texts: string[]; hasDrift: boolean }> {
   const unfinished = chain[0]!.source.series?.skipped;
   const last = [...checked.keys()].at(-1)!;
-  const drift = isCreated ? null : await findSchemaDrift(store, chain.at(-1)!, options);
+  const drift = isCreated ? null : await describeDrift(store, chain, options);
   const texts = [
     unfinished && `${unfinished} is left out, because that export is running or was killed`,
     ...chain.flatMap((one, i) => [
       ...checked.get(one.source)!,
       ...describeGaps(one, last, i === 0),
     ]),
-    drift?.warning,
+    drift,
   ].filter((text) => typeof text === 'string');
-  return { texts, hasOtherTtl: drift?.isOfTtl === true };
+  return { texts, hasDrift: drift !== null };
 }
 
 /** Creates the missing tables, once every target has passed its checks. */
 async function prepareTargets(
   context: ImportContext,
-  chosen: readonly Chosen[],
-  missing: ReadonlyMap<string, TableSchema>,
+  { chosen, missing, replaced }: ImportPlan,
 ): Promise<void> {
   const { store, options } = context;
   // An export may predate a schema check, or name a class that only its cluster has.
@@ -353,8 +333,10 @@ async function prepareTargets(
     specOf({ ...(isCellar ? withoutFaults(schema) : schema), name }, options),
   );
   for (const spec of specs) parseTable(spec, isCellar ? {} : BY_SERVER);
-  for (const one of chosen)
-    if (!missing.has(one.target)) await new TableImport(context, one).check();
+  for (const one of chosen.filter(({ target }) => !missing.has(target))) {
+    const planned = replaced.find(({ target }) => target === one.target)?.schema;
+    await new TableImport(context, one).check(planned);
+  }
   for (const spec of specs) await createTable(store, spec);
 }
 

@@ -56,13 +56,13 @@ async function save(
   await manifest.saveSetting(IMPORTED_PREFIX + keyOf(one), value);
 }
 
-/** Returns whether the table's position is the end of one of the chain's exports. */
-export function isPositionIn(engine: RegionServer, chain: readonly Chosen[]): boolean {
+/** Returns the chain's export whose end is the table's position, if there is one. */
+export function findPositionIn(engine: RegionServer, chain: readonly Chosen[]): Chosen | undefined {
   const position = readPosition(engine, chain[0]!);
-  return (
-    position !== null &&
-    chain.map(rangeOf).some((end) => end && reaches(end, position) && reaches(position, end))
-  );
+  return chain.find((one) => {
+    const end = rangeOf(one);
+    return position && end && reaches(end, position) && reaches(position, end);
+  });
 }
 
 /** Returns up to when the table has the exports of this one's origin, or null if that is unknown. */
@@ -76,7 +76,7 @@ export function readPosition(engine: RegionServer, one: Chosen): ExportEnd | nul
 }
 
 /** Returns whether the position is later than the end of this export. */
-export function isAfter(position: Position, one: Chosen): boolean {
+export function isAfter(position: ExportEnd, one: Chosen): boolean {
   const range = rangeOf(one);
   return range !== null && !reaches(range, position);
 }

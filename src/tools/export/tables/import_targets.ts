@@ -4,6 +4,7 @@ import {
   IllegalArgumentException,
   TableNotFoundException,
   canonicalTableName,
+  familyOfName,
   parseTableName,
   withCurrentTypes,
 } from '../../../base/model/index.ts';
@@ -182,15 +183,30 @@ export async function missingTables(
       throw new TableNotFoundException(`Table '${target}' was not found: create it first`);
     }
     if (missing.has(target)) continue;
-    const schemas = chosen.flatMap(
-      (other) => (isSameImport(one, other) && other.table.schema) || [],
-    );
-    // An earlier export may have cells of a family that was dropped since.
-    const families = new Map(schemas.flatMap((schema) => schema.families).map((f) => [f.name, f]));
-    missing.set(target, { ...schemas.at(-1)!, families: [...families.values()] });
+    missing.set(target, schemaOfChain(chosen.filter((other) => isSameImport(one, other))));
   }
   return missing;
 }
+
+/** Returns the schema of a chain's last export. An earlier one may add a family that was dropped since. */
+export function schemaOfChain(chain: readonly Chosen[]): TableSchema {
+  const schemas = chain.flatMap(({ table }) => table.schema ?? []);
+  const families = new Map(schemas.flatMap((schema) => schema.families).map((f) => [f.name, f]));
+  return { ...schemas.at(-1)!, families: [...families.values()] };
+}
+
+/** Returns the families of an export that has only some columns, or else undefined. */
+export const selectedFamilies = ({ source }: Chosen): string[] | undefined =>
+  (source.manifest?.options['columns'] as readonly string[] | undefined)?.map(familyOfName);
+
+/** Returns whether a table exists and has a row. With `raw`, delete markers and expired cells count too. */
+export const hasRows = async (
+  store: PortableConnection,
+  table: string,
+  raw: boolean = false,
+): Promise<boolean> =>
+  (await store.admin.tableExists(table)) &&
+  (await store.table(table).scan({ limit: 1, raw }).toArray()).length > 0;
 
 export async function createTable({ admin }: PortableConnection, spec: TableSpec): Promise<void> {
   const { namespace } = parseTableName(spec.name);
@@ -198,17 +214,21 @@ export async function createTable({ admin }: PortableConnection, spec: TableSpec
   await admin.createTable(spec);
 }
 
-export function specOf(schema: TableSchema, options: TargetOptions): TableSpec {
+/** Returns an exported schema with its families and their types under their new names. */
+export function renamedSchema(schema: TableSchema, options: TargetOptions): TableSchema {
   const renamed = new Map(Object.entries(options.renameFamilies ?? {}));
-  const families = schema.families.map((family) =>
-    familySpecOf({ ...family, name: renamed.get(family.name) ?? family.name }),
-  );
+  const families = schema.families.map((f) => ({ ...f, name: renamed.get(f.name) ?? f.name }));
   const attributes = withCurrentTypes({ attributes: schema.attributes, families }, renamed);
+  return { ...schema, attributes, families };
+}
+
+export function specOf(schema: TableSchema, options: TargetOptions): TableSpec {
+  const { attributes, families } = renamedSchema(schema, options);
   return {
     name: schema.name,
     // A read-only table would refuse the import. A push leaves its tables so at the cut-over.
     METADATA: { ...attributes, READONLY: null },
     CONFIGURATION: schema.configuration,
-    families,
+    families: families.map(familySpecOf),
   };
 }

@@ -20,6 +20,8 @@ export interface LostDeletes {
   /** Begins with "table NAME may lack deletes", and gives the cause. */
   readonly text: string;
   readonly remedy: string;
+  /** The store does not say whether it has lost any. */
+  readonly isGuess?: true;
 }
 
 export interface TableScan {
@@ -136,6 +138,7 @@ function describeLostDeletes(
     return {
       text: `${lacks}, because ${server} does not report purged markers`,
       remedy: 'set KEEP_DELETED_CELLS => true on its families, or take a full export',
+      isGuess: true,
     };
   }
   if ((earlier?.storeId ?? history.storeId) !== history.storeId) {

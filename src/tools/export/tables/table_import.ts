@@ -30,6 +30,7 @@ import type {
   Durability,
   FilterInput,
   TableDescription,
+  TableSchema,
 } from '../../../base/model/index.ts';
 import { PackedCell } from '../../../storage/region/index.ts';
 import { SKIP_WAL } from '../../../base/mutation/index.ts';
@@ -61,8 +62,8 @@ export interface ImportOptions extends WorkOptions, TargetOptions {
   /** Cells written at once; default 2000. */
   readonly batch?: number;
   /**
-   * Empties a table that an earlier chain of exports has filled, once the new chain is verified.
-   * The new chain must be later, and of the same store or of one restored from it. Default false.
+   * Makes each table equal to its exports, in rows and schema, and empties it first if necessary. It
+   * refuses to empty or alter a table that something else has written or altered. Default false.
    */
   readonly replace?: boolean;
   /** Skips the check of all checksums that precedes the first write. Default false. */
@@ -74,7 +75,9 @@ export interface ImportedTable {
   readonly table: string;
   /** Set if the option `replace` has emptied the table first. */
   readonly emptied?: true;
-  /** Set if the table keeps other rows than its source, which has dropped it or has another TTL. */
+  /** What the option `replace` has changed in the table's schema, if anything. */
+  readonly altered?: readonly string[];
+  /** Set if the table is known to differ from its source. A warning says how. */
   readonly diverged?: true;
   readonly puts: number;
   readonly deletes: number;
@@ -99,7 +102,7 @@ const NOTE_EVERY = 50_000;
 
 export type Counts = Omit<
   ImportedTable,
-  'table' | 'emptied' | 'diverged' | 'builtIndexes' | 'unbuiltIndexes'
+  'table' | 'emptied' | 'altered' | 'diverged' | 'builtIndexes' | 'unbuiltIndexes'
 >;
 
 export interface ImportContext {
@@ -206,10 +209,11 @@ export class TableImport {
 
   /**
    * Throws what the target would refuse, and writes nothing. The cells are read only if the export's
-   * manifest leaves a doubt; without a manifest, unless `skipVerify`.
+   * manifest leaves a doubt; without a manifest, unless `skipVerify`. `planned` is the schema that
+   * the target is about to get.
    */
-  async check(): Promise<void> {
-    const described = await this.#describeTarget();
+  async check(planned?: TableSchema): Promise<void> {
+    const described = await this.#describeTarget(planned);
     const { enabled, families } = described;
     const [index] = KnownIndexes.of(this.#store, this.#target, described).maintained;
     if (index !== undefined) {
@@ -244,8 +248,8 @@ export class TableImport {
     }
   }
 
-  async #describeTarget(): Promise<TableDescription> {
-    const described = await this.#store.admin.describeTable(this.#target);
+  async #describeTarget(planned?: TableSchema): Promise<TableDescription> {
+    const described = { ...(await this.#store.admin.describeTable(this.#target)), ...planned };
     this.#orderedFamilies = described.families
       .filter((family) => familySettings(family).newVersionBehavior)
       .map(({ name }) => name);

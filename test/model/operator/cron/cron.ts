@@ -1,17 +1,19 @@
 /**
  * The theme `cron`: a store works by day, and each night cron exports what has changed and takes a
- * backup by hand. Jobs overlap or are killed, and the disk is away for a night. exports.ts and
- * backups.ts have what is asserted.
+ * backup by hand. Jobs overlap or are killed, and the disk is away for a night. Deploys change a
+ * schema, and the service fails over. exports.ts and backups.ts have what is asserted.
  */
 import { restoreBackup } from '../../../../src/tools/backup/index.ts';
 import type { Journal } from '../../sim/journal.ts';
 import { DAY } from '../weeks/site.ts';
 import { BackupJobs } from './backups.ts';
+import { Carts } from './carts.ts';
 import { ExportJob } from './exports.ts';
 import { Shop } from './shop.ts';
 
 interface Cron {
   readonly shop: Shop;
+  readonly carts: Carts;
   readonly exports: ExportJob;
   readonly backups: BackupJobs;
 }
@@ -45,6 +47,16 @@ const compactOnRequest: Event = async (cron) => {
   await work(cron);
   await cron.shop.drive(cron.shop.db.admin.compact('sessions', { major: true }));
   cron.exports.mayBeFull = true;
+};
+
+const deploy: Event = async (cron) => {
+  await work(cron);
+  if (await cron.shop.drive(cron.carts.deploy())) cron.exports.mayBeFull = true;
+};
+
+const failOver: Event = async (cron) => {
+  await deploy(cron);
+  await cron.shop.drive(cron.exports.failOver());
 };
 
 /** Cron does not run for some days, or for more than a week. */
@@ -92,7 +104,9 @@ const loseStore: Event = async (cron) => {
   const { site } = shop;
   await site.close(site.production);
   await site.remove(site.production.dir);
-  shop.rewind((await shop.drive(restoreBackup(site.envOf(), site.to, site.production.dir))).tso);
+  const { tso } = await shop.drive(restoreBackup(site.envOf(), site.to, site.production.dir));
+  shop.rewind(tso);
+  cron.carts.rewind(tso);
   backups.hasChain = false;
   exports.mayBeFull = true;
   if (site.random.chance(0.7)) await backups.runWithoutDisk();
@@ -110,17 +124,19 @@ const judge: Event = async ({ shop, exports, backups }) => {
   await shop.drive(exports.updateCopy());
 };
 
-const DAYS = [work, work, work, maintain, maintain, restart, compactOnRequest, pause];
+const DEPLOYS = [deploy, deploy, deploy, deploy, failOver];
+const DAYS = [work, work, work, maintain, maintain, restart, compactOnRequest, pause, ...DEPLOYS];
 const NIGHTS = [night, night, overlap, overlap, diskAway, diskAway, powerCut, loseStore, newMonth];
 
 /** Throws OperatorFailure, or the error of a bug. */
 export async function runCron(seed: number, steps: number, journal: Journal) {
   const shop = new Shop(seed, journal);
   const { site } = shop;
-  const cron = { shop, exports: new ExportJob(shop), backups: new BackupJobs(shop) };
+  const carts = new Carts(shop);
+  const cron = { shop, carts, exports: new ExportJob(shop, carts), backups: new BackupJobs(shop) };
   await shop.open();
   while (journal.step < steps / STEPS_PER_DAY) {
-    const events = journal.step === 0 ? [work, night] : [shop.pick(DAYS), shop.pick(NIGHTS)];
+    const events = journal.step === 0 ? [deploy, night] : [shop.pick(DAYS), shop.pick(NIGHTS)];
     journal.nextStep();
     for (const event of events) {
       journal.note(() => `${new Date(site.nowMs).toISOString()} ${event.name} ${site.to}`);
@@ -128,6 +144,7 @@ export async function runCron(seed: number, steps: number, journal: Journal) {
       await site.pass(DAY / 2);
     }
     if (site.random.chance(0.2)) await judge(cron);
+    else if (site.random.chance(0.8)) await shop.drive(cron.exports.updateCopy());
   }
   await judge(cron);
 }

@@ -235,6 +235,7 @@ describe('delete markers', () => {
       await scene.reopen();
       const byTime = await scene.save('/time', { raw: true, startTime: BigInt(tso) >> 18n });
       expect(byTime.warnings).toEqual([expect.stringMatching(LACKS)]);
+      expect(byTime.lacksDeletes).toBe(true);
       await expect(scene.save('/1', { since: '/0' })).rejects.toThrow(LACKS);
       expect(await scene.env.fs.stat('/1')).toBeNull();
       const [done] = await scene.load(['/0', '/time']);

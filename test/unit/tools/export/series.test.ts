@@ -208,7 +208,7 @@ describe('the next export', () => {
       const { whyFull, warnings } = await scene.night();
       expect([whyFull, warnings]).toEqual([expect.stringMatching(why), undefined]);
       await scene.expectWholeImport();
-      await expect(scene.load(copy)).rejects.toThrow(/new chain.*table t.*Give --replace/);
+      await expect(scene.load(copy)).rejects.toThrow(/tables? t.*new chain.*Give --replace/);
       expect(await copy.table('t').count()).toBe(2);
       const notes = await scene.load(copy, '/out', REPLACE);
       if (!(await scene.db.admin.tableExists('u'))) {
@@ -376,7 +376,7 @@ describe('the import of a series', () => {
       });
     }));
 
-  test('replaces a table with a unique index, and names another schema', () =>
+  test('replaces a table with a unique index, and gives it the new schema', () =>
     onStore(async (scene) => {
       const indexes = { byEmail: { on: ['email'], unique: true } } as const;
       const users = await declareTable(scene.db, { ...USERS, indexes });
@@ -389,10 +389,8 @@ describe('the import of a series', () => {
       await compact(scene.db, 'users');
       await declareTable(scene.db, { ...USERS, indexes, ttl: '1m', expiry: 'value' });
       await scene.night();
-      expect(await scene.load(copy, '/out', REPLACE)).toEqual([
-        expect.stringMatching(/differs from the export's/),
-      ]);
-      const copied = await declareTable(copy, { ...USERS, indexes });
+      expect(await scene.load(copy, '/out', REPLACE)).toEqual([]);
+      const copied = await declareTable(copy, { ...USERS, indexes, ttl: 'keep' });
       expect(await copied.scan({ where: { email: 'x' } }).toArray()).toMatchObject([{ row: 'bo' }]);
     }));
 
@@ -518,7 +516,7 @@ describe('the import of a series', () => {
 
 describe('replace', () => {
   const FOREIGN =
-    /another store or job.*'cellar truncate t'.*import \/next\/0001-\* without --replace/;
+    /another store or job.*import \/next\/0001-\* without --replace.*cellar truncate t --data/;
   const nextMonth = ({ db, env }: Scene, options = {}) =>
     exportTables(db, env, null, '/next', { ...NIGHTLY, ...options });
 
@@ -553,10 +551,12 @@ describe('replace', () => {
       const { fs } = scene.env;
       // The check has read the part by the time that the last table is truncated.
       const truncate = copy.admin.truncateTable.bind(copy.admin);
-      const spy = vi.spyOn(copy.admin, 'truncateTable').mockImplementation(async (name) => {
-        await truncate(name);
-        if (name === 'u') await fs.rename(part, '/part');
-      });
+      const spy = vi
+        .spyOn(copy.admin, 'truncateTable')
+        .mockImplementation(async (name, options) => {
+          await truncate(name, options);
+          if (name === 'u') await fs.rename(part, '/part');
+        });
       await expect(scene.load(copy, '/next', REPLACE)).rejects.toThrow(
         /The import has emptied t, u, and is incomplete: run it again/,
       );
@@ -573,14 +573,6 @@ describe('replace', () => {
       async (scene) => {
         const { dir, tables } = await nextMonth(scene);
         await scene.env.fs.remove(`${dir}/${tables[1]!.files[0]!.path}`);
-      },
-    ],
-    [
-      /no family g/,
-      async (scene) => {
-        await scene.db.admin.addFamily('u', 'g');
-        await scene.db.table('u').put('a', { 'g:q': '' });
-        await nextMonth(scene);
       },
     ],
     [
@@ -667,10 +659,10 @@ describe('replace', () => {
       await scene.night();
       if (isImported) scene.db = await scene.open();
       const { db } = scene;
-      await scene.load(db, '/out', REPLACE);
+      await scene.load(db, '/out');
       await nextMonth(scene);
       await db.table('t').put('c', { 'f:q': 'c' });
-      await expect(scene.load(db, '/next', REPLACE)).rejects.toThrow(/this store's own table t/);
+      await expect(scene.load(db, '/next', REPLACE)).rejects.toThrow(/may be the live table/);
       await scene.load(db, '/next');
       expect(await db.table('t').count()).toBe(3);
     }),
@@ -773,7 +765,7 @@ describe('replace', () => {
       await scene.load(copy, '/next', REPLACE);
       for (const options of [REPLACE, {}]) {
         await expect(scene.load(copy, '/out', options)).rejects.toThrow(
-          /table t has a later export.*'cellar truncate t'/,
+          /tables t, u has a later export.*: cellar truncate t --data \/copy && cellar truncate u --data \/copy$/,
         );
       }
       await scene.expectEqual(copy);

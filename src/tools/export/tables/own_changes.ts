@@ -1,0 +1,160 @@
+/**
+ * Finds out whether anything but an import has written or altered a table, as a service does on a
+ * standby after a failover. Each import leaves a mark, and a table that was written stays so until it
+ * is truncated.
+ *
+ *     setting              value
+ *     copied.<table>       <table id>:<state>:<TSO>:<milliseconds>:<digests of schemas>
+ *
+ * The state is `begun` or `ended`, for an import that did so at this TSO and time, or `written`. The
+ * digests, joined by commas, are of the schemas that imports have left or are about to leave. A table
+ * that release 0.10.0 or an earlier one has filled has only positions (import_position.ts).
+ */
+import { highOf, isLess, joinHalves, lowOf, timestampAt, u32 } from '../../../base/cell/index.ts';
+import { recordFamiliesOf } from '../../../base/model/index.ts';
+import type { TableSchema } from '../../../base/model/index.ts';
+import type { EmbeddedConnection, TableState } from '../../../core/engine/index.ts';
+import { findPurgedTso } from '../../../core/engine/state/delete_markers.ts';
+import { physicalMsOf, tsoFrom } from '../../../storage/tso/index.ts';
+import type { Work } from '../../common/index.ts';
+import { readCells } from '../formats/import_source.ts';
+import { digestSchema, listDifferences } from './copy_schema.ts';
+import { listPositions } from './import_position.ts';
+import { hasRows, type Chosen } from './import_targets.ts';
+
+const PREFIX = 'copied.';
+/** A write's timestamp may lead the store's time. */
+const LEAD_MS = 1000;
+/** The rows with recent timestamps that are compared with the exports. */
+const SAMPLE_ROWS = 10_000;
+
+interface Mark {
+  readonly state: string;
+  readonly tso: bigint;
+  readonly ms: number;
+  readonly digests: readonly string[];
+}
+
+export interface OwnChanges {
+  readonly isWritten: boolean;
+  readonly isAltered: boolean;
+}
+
+/** The marks of one table. `chosen` has the exports that this run imports into it. */
+export class CopyMarks {
+  readonly #store: EmbeddedConnection;
+  readonly #work: Work;
+  readonly #chosen: readonly Chosen[];
+
+  constructor(store: EmbeddedConnection, work: Work, chosen: readonly Chosen[]) {
+    this.#store = store;
+    this.#work = work;
+    this.#chosen = chosen;
+  }
+
+  get #table(): TableState {
+    return this.#store.engine.catalog.get(this.#chosen[0]!.target);
+  }
+
+  /** Returns what has happened since the last import. Without one, any row counts as written. */
+  async find(): Promise<OwnChanges> {
+    const mark = this.#read();
+    const isAltered = mark !== null && !mark.digests.includes(digestSchema(this.#table.schema));
+    return { isWritten: await this.#isWritten(mark), isAltered };
+  }
+
+  /**
+   * Records that an import begins or has ended. `wanted` is the schema that its exports ask for, so a
+   * table that was altered to that schema is a copy again.
+   */
+  async save(state: 'begun' | 'ended', wanted: TableSchema): Promise<void> {
+    const { manifest, readPoint, env } = this.#store.engine;
+    const [tso, ms] = [readPoint.appliedTso, env.clock.nowMs()];
+    const { isWritten, isAltered } = await this.find();
+    const { id, name, schema } = this.#table;
+    const isApart = isAltered && listDifferences(schema, wanted).length > 0;
+    const digests = isApart ? this.#read()!.digests : [schema, wanted].map(digestSchema);
+    const fields = [id, isWritten ? 'written' : state, tso, ms, digests.join()];
+    await manifest.saveSetting(PREFIX + name, fields.join(':'));
+  }
+
+  /** Returns null if no import has filled the table. */
+  #read(): Mark | null {
+    const { manifest } = this.#store.engine;
+    const table = this.#table;
+    const saved = manifest.get('setting', PREFIX + table.name)?.value ?? '';
+    const [id, state = '', tso = '', ms, digests = ''] = saved.split(':');
+    if (id === `${table.id}`)
+      return { state, tso: BigInt(tso), ms: Number(ms), digests: digests.split(',') };
+    const endMs = this.#exportedMs();
+    if (endMs === null) return null;
+    const { schemas } = manifest.get('table', table.id)!;
+    const { schema } = schemas.findLast((one) => physicalMsOf(one.tso) <= endMs) ?? schemas[0]!;
+    return { state: 'begun', tso: 0n, ms: endMs, digests: [digestSchema(schema)] };
+  }
+
+  /** Returns the end of the last export that the table has, or null. */
+  #exportedMs(): number | null {
+    const positions = listPositions(this.#store.engine, this.#table.name);
+    return positions.length === 0 ? null : Math.max(...positions.map(({ endMs }) => Number(endMs)));
+  }
+
+  async #isWritten(mark: Mark | null): Promise<boolean> {
+    if (mark === null) return hasRows(this.#store, this.#table.name);
+    if (mark.state === 'begun') return this.#hasUnexportedCell(mark);
+    return mark.state === 'written' || this.#hasCommitAfter(mark.tso);
+  }
+
+  #hasCommitAfter(tso: bigint): boolean {
+    const table = this.#table;
+    // A compaction may have removed a delete together with its row. An alter counts as a purge too, and
+    // so does the timestamp of an imported marker.
+    const explained = [tso, table.describedTso, tsoFrom((this.#exportedMs() ?? 0) + 1)];
+    const purgedTso = findPurgedTso(this.#store.engine.manifest, table);
+    if (explained.every((one) => purgedTso > one)) return true;
+    const [high, low] = [highOf(tso), lowOf(tso)];
+    const stores = table.regions.flatMap((region) => region.stores);
+    return stores.some(
+      (store) =>
+        store.settings.index === undefined &&
+        (store.hasFileAbove(high, low) ||
+          store.memstores.some(({ stats }) =>
+            isLess(high, low, stats.maxWriteHigh, stats.maxWriteLow),
+          )),
+    );
+  }
+
+  /**
+   * The commits of an import that runs or was killed look like any others. But another writer's cells
+   * have the present time, which an export has only if its source writes future timestamps.
+   */
+  async #hasUnexportedCell({ tso, ms }: Mark): Promise<boolean> {
+    const { readPoint, env } = this.#store.engine;
+    const { name, schema } = this.#table;
+    const max = Math.max(env.clock.nowMs(), physicalMsOf(readPoint.appliedTso), ms) + LEAD_MS;
+    const recent = this.#store.table(name).scan({
+      raw: true,
+      columns: recordFamiliesOf(schema).map((family) => family.name),
+      timeRange: { min: ms + 1, max },
+      limit: SAMPLE_ROWS,
+    });
+    const times = new Set<bigint>();
+    for await (const { cells } of recent)
+      for (const cell of cells) if (cell.tso > tso) times.add(cell.ts);
+    for (const { table } of this.#chosen.toReversed()) {
+      for (const file of table.files) {
+        if (times.size === 0) return false;
+        for await (const cells of readCells(this.#work.env, table.format, file)) {
+          for (const cell of cells) times.delete(timestampOf(cell));
+          this.#work.check();
+        }
+      }
+    }
+    return times.size > 0;
+  }
+}
+
+function timestampOf(cell: Uint8Array): bigint {
+  const at = timestampAt(cell, 0);
+  return joinHalves(u32(cell, at), u32(cell, at + 4));
+}
