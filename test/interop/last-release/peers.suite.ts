@@ -84,3 +84,40 @@ test.each([
   const { cwd } = await hold(root, 'open');
   await expect(second.open(`${cwd}/db`)).rejects.toMatchObject({ code: 'FolderLockedException' });
 });
+
+test.each([false, true])(
+  'its standby gets the key that it lacks (written: %s)',
+  async (isWritten) => {
+    const at = scratchFolder();
+    const on = async (library, name, work) => {
+      await using db = await library.open(`${at}/${name}`);
+      return await work(db);
+    };
+    const declare = ({ declareTable, orderedKey, codecs }, db) =>
+      declareTable(db, { name: 't', key: orderedKey('text', 'int'), fields: { n: codecs.int } });
+    const night = async (library) => {
+      const nightly = { incremental: 'or-full' };
+      await on(library, 'shop', (db) => db.backups.export(null, `${at}/out`, nightly));
+      const follow = { create: true, replace: true };
+      return on(library, 'copy', (db) => db.backups.import(`${at}/out`, follow));
+    };
+    await on(last, 'shop', (db) =>
+      last.declareTable(db, { name: 't', fields: { a: last.codecs.text } }),
+    );
+    await night(last);
+    await on(last, 'shop', async (db) => {
+      await db.admin.disableTable('t');
+      await db.admin.dropTable('t');
+      await (await declare(last, db)).put(['a', 1], { n: 1 });
+    });
+    await night(last);
+    if (isWritten) {
+      await on(last, 'copy', (db) => db.table('t').put('own', { 'd:a': '' }));
+      await expect(night(current)).rejects.toThrow('was written since');
+    } else {
+      expect(await night(current)).toMatchObject([{ emptied: true }]);
+      const read = async (db) => (await declare(current, db)).get(['a', 1]);
+      expect(await on(current, 'copy', read)).toEqual({ n: 1 });
+    }
+  },
+);

@@ -87,34 +87,64 @@ test('import and verify name the other stores of a folder, and only those', asyn
   }
 });
 
-test.each([
-  ['drop notes --force', 1, /notes is no longer exported.*--tables/],
-  ['alter notes f TTL=3600', 1, /notes differs from the export's \(TTL of family f\)/],
-  ['alter notes f VERSIONS=3', 0, /notes differs from the export's \(versions/],
-])('after %s, --replace imports all and ends with %i', async (change, status, warning) => {
+/** Runs the commands with which a message ends. */
+async function paste(run, stderr: string) {
+  for (const line of / (cellar \w+ .*)\n$/.exec(stderr)![1]!.split(' && '))
+    expect(await run(line.replace('cellar ', ''))).toMatchObject({ status: 0 });
+}
+
+test('after a drop, --replace imports the rest, and ends with 1 until its remedy is run', async () => {
   const run = await shop();
   const night = () => run('export --all out --incremental-or-full');
   const load = (flags = '') => run(`import out --create --data copy --replace${flags}`);
   await night();
   await load();
-  for (const line of [change, 'put orders [zeta,2] item tea'])
-    expect(await run(line)).toMatchObject({ status: 0 });
+  for (const line of ['drop notes --force', 'put orders [zeta,2] item tea']) await run(line);
   await night();
+  const stderr = expect.stringMatching(/notes is no longer exported.*--tables/);
   for (let nights = 0; nights < 2; nights++)
-    expect(await load()).toMatchObject({ status, stderr: expect.stringMatching(warning) });
+    expect(await load()).toMatchObject({ status: 1, stderr });
   expect((await run('count orders --data copy')).stdout).toBe('4 row(s)\n');
   expect(await load(' --tables orders')).toMatchObject({ status: 0, stderr: '' });
   expect((await run('import out --data copy')).status).toBe(0);
-  await run(`${change} --data copy`);
+  await paste(run, (await load()).stderr);
   expect(await load()).toMatchObject({ status: 0, stderr: '' });
 });
 
-test('--replace also ends with 1 for the TTL of a single full export', async () => {
+test('the remedy of a refusal works for all its tables', async () => {
+  const run = await shop();
+  await run('export --all may --incremental-or-full');
+  await run('import may --create --replace --data copy');
+  for (const line of ['put notes a f:q own', 'delete orders [zeta,1]'])
+    await run(`${line} --data copy`);
+  await run('export --all june --incremental-or-full');
+  const refused = await run('import june --replace --data copy');
+  expect(refused.status).toBe(1);
+  await paste(run, refused.stderr);
+  expect(await run('import june --replace --data copy')).toMatchObject({ status: 0, stderr: '' });
+});
+
+test('only --replace gives a table the TTL of a single full export', async () => {
   const run = await shop();
   await run('export notes out');
   await run('create notes f TTL=3600 --data copy');
   expect(await run('import out --data copy')).toMatchObject({ status: 0, stderr: '' });
-  expect((await run('import out --replace --data copy')).status).toBe(1);
+  expect(await run('import out --replace --data copy')).toEqual({
+    status: 0,
+    stdout: expect.stringContaining('altered (TTL of family f)'),
+    stderr: '',
+  });
+});
+
+test('a raw export of a range ends with 1 if it lacks deletes', async () => {
+  const run = await shop();
+  for (const line of ['put notes a f:q x', 'delete notes a']) await run(line);
+  expect((await run('export notes whole --raw --start-time 1')).status).toBe(0);
+  await run('vacuum notes');
+  expect(await run('export notes part --raw --start-time 1')).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining('may lack deletes'),
+  });
 });
 
 test('a new chain is refused with status 1, and --replace takes it', async () => {

@@ -81,26 +81,26 @@ function hasImportedFrom(manifest: ManifestReader, backups: readonly Backup[]): 
 }
 
 /**
- * Returns the last backup of a store in whose `place` this one began empty, or null. That happens
+ * Returns the last backup of each store in whose `place` this one began empty. That happens
  * when a program starts again after the loss of its data folder. `backups` are in TSO order.
  */
-export function findLostStore(
+export function findLostStores(
   backups: readonly Backup[],
   place: string,
   manifest: ManifestReader,
-): Backup | null {
+): Backup[] {
   const [store] = manifest.all('store');
-  if (store === undefined || originOf(manifest) !== null) return null;
+  if (store === undefined || originOf(manifest) !== null) return [];
   const lastOfEach = new Map(backups.map((backup) => [backup.storeId, backup]));
   lastOfEach.delete(store.storeId);
   // A store with later backups has moved, or runs at the same path on another machine.
   const isLost = ({ storeDir, createdMs }: Backup): boolean =>
     storeDir === place && createdMs <= store.createdMs;
-  return [...lastOfEach.values()].findLast(isLost) ?? null;
+  return [...lastOfEach.values()].filter(isLost);
 }
 
 /**
- * Returns a text with the ways out if `findLostStore` finds a store among the backups in `dir`, or
+ * Returns a text with the ways out if `findLostStores` finds a store among the backups in `dir`, or
  * else none. As for exports, a store that has imported the lost store's data counts as restored.
  */
 export function describeLostStore(
@@ -108,12 +108,12 @@ export function describeLostStore(
   place: string,
   manifest: ManifestReader,
 ): string[] {
-  const lost = findLostStore(backups, place, manifest);
-  if (lost === null || hasImportedFrom(manifest, backups)) return [];
-  const id = lost.storeId.slice(0, 8);
-  const fulls = backups.filter(({ storeId, kind }) => storeId === lost.storeId && kind === 'full');
+  const lost = findLostStores(backups, place, manifest).map(({ storeId }) => storeId);
+  if (lost.length === 0 || hasImportedFrom(manifest, backups)) return [];
+  const id = lost.at(-1)!.slice(0, 8);
+  const fulls = backups.filter(({ storeId, kind }) => lost.includes(storeId) && kind === 'full');
   const remove = `cellar backup delete ${shellWord(dir)} ${fulls.map((one) => one.id).join(' ')} --cascade`;
   return [
-    `this store began empty in the place of store ${id}, whose backups are in ${dir}. Restore them with: cellar restore ${shellWord(dir)} NEW_FOLDER --store ${id}. Or give this store another folder of backups, or delete those of the lost store with: ${remove}`,
+    `this store began empty in the place of store ${id}, whose backups are in ${dir}. Restore them with: cellar restore ${shellWord(dir)} NEW_FOLDER --store ${id}. Or give this store another folder of backups, or delete those of all earlier stores with: ${remove}`,
   ];
 }

@@ -9,7 +9,7 @@ import { Timelines, linesText, storeText, timelineOf } from '../chain/timelines.
 import type { Line } from '../chain/timelines.ts';
 import { readMarks } from '../chain/marks.ts';
 import type { Backup } from '../chain/format.ts';
-import { backupStoreId, findLostStore, originOf } from '../chain/origin.ts';
+import { backupStoreId, findLostStores, originOf } from '../chain/origin.ts';
 import { BackupException } from '../../common/errors.ts';
 import { hasHadSchedule } from '../schedule/settings.ts';
 
@@ -95,8 +95,8 @@ async function refuseAfterLoss(
   own: Backup,
 ): Promise<void> {
   if (!hasHadSchedule(manifest)) return;
-  const lost = findLostStore(backups, await resolvePlace(env.fs, dir), manifest);
-  if (lost === null) return;
+  const lost = findLostStores(backups, await resolvePlace(env.fs, dir), manifest).at(-1);
+  if (lost === undefined) return;
   throw new BackupException(
     `${storeText(own)} began empty in the place of ${storeText(lost)}, and both have backups: choose with --store ${lost.storeId.slice(0, 8)} for the earlier data, or --store ${own.storeId.slice(0, 8)}`,
   );

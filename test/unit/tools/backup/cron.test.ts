@@ -102,6 +102,18 @@ describe('a store that began empty in the place of a lost one', () => {
       await night(env);
     }),
   );
+
+  test('names the backups of a restored store and of its ancestor at once', () =>
+    onStore(1, async (_db, env) => {
+      const ids = [(await night(env)).id];
+      await env.fs.remove('/shop');
+      await restoreBackup(env, TO, '/shop');
+      ids.push((await night(env, {})).id);
+      await env.fs.remove('/shop');
+      await expect(night(env)).rejects.toThrow(`delete ${TO} ${ids.join(' ')} --cascade`);
+      await deleteBackups(env, TO, ids, true);
+      await night(env);
+    }));
 });
 
 describe('an absent disk', () => {

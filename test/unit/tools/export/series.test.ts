@@ -314,6 +314,21 @@ describe('a store that began empty', () => {
       await expectLoss(scene);
     }));
 
+  test('names the chains of a restored store and of its ancestor at once', () =>
+    onStore(async (scene) => {
+      await scene.night();
+      await scene.db.backups.create('/backups');
+      await restoreBackup(scene.env, '/backups', '/store1');
+      scene.db = await scene.open();
+      await scene.night();
+      await beginAnew(scene);
+      await expect(scene.night()).rejects.toThrow(
+        /cellar import \/out\/0002-\* .*: \/out\/0001-\* \/out\/0002-\*$/,
+      );
+      for (const chain of ['0001', '0002']) await removeChain(scene, chain);
+      await expectSilence(scene);
+    }));
+
   test("names the lost store's chain also if that is damaged", () =>
     onStore(async (scene) => {
       await scene.night();
