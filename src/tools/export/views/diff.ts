@@ -1,6 +1,8 @@
 /** Compares two states cell by cell: a table at two points in time, or two stores. */
 import { EmbeddedConnection } from '../../../core/engine/index.ts';
 import { PACKED_CELL_HEADER, isHiddenTable, refuseOptions } from '../../../base/model/index.ts';
+import { TYPES_ATTRIBUTE, readIndexes, recordFamiliesOf } from '../../../base/model/index.ts';
+import { storedIndex, withIndexMember } from '../../../base/model/index.ts';
 import type {
   AsOf,
   Connection,
@@ -220,13 +222,22 @@ export async function* diffStores(
   }
 }
 
-function descriptionText({ attributes, configuration, families }: TableDescription): string {
+/** Each build of an index gives it a random id and family, so a copy has other ones than its source. */
+function descriptionText(table: TableDescription): string {
+  const attributes = { ...table.attributes };
+  const indexes = readIndexes(table).map((one) => [one.name, storedIndex(one, one.state)] as const);
+  if (indexes.length > 0) {
+    attributes[TYPES_ATTRIBUTE] = withIndexMember(
+      attributes[TYPES_ATTRIBUTE]!,
+      Object.fromEntries(indexes.sort()),
+    );
+  }
   const sorted = (members: Readonly<Record<string, string>>): [string, string][] =>
     Object.entries(members).sort(([a], [b]) => (a < b ? -1 : 1));
   return JSON.stringify([
     sorted(attributes),
-    sorted(configuration),
-    families.map((family) => [
+    sorted(table.configuration),
+    recordFamiliesOf(table).map((family) => [
       family.name,
       sorted(family.attributes),
       sorted(family.configuration),

@@ -4,7 +4,7 @@ import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { codecs, declareTable, mapOf, open, orderedKey, required } from '../../../../src/index.ts';
 import { withDefault } from '../../../../src/index.ts';
 import { simEnv, type SimEnv } from '../../../../src/io/index.ts';
-import { exportTables, importTables } from '../../../../src/tools/export/index.ts';
+import { diffStores, exportTables, importTables } from '../../../../src/tools/export/index.ts';
 import type { ExportOptions, ImportOptions } from '../../../../src/tools/export/index.ts';
 import { SMALL, contentOf } from '../../../support/transactions.ts';
 
@@ -117,6 +117,17 @@ describe('a standby follows', () => {
       await declareTable(pair.source, WITH_NOTE);
       const { altered, builtIndexes } = await pair.night();
       expect([altered, builtIndexes]).toEqual([['types'], undefined]);
+    }));
+
+  test('so that a diff finds nothing, until an index differs', () =>
+    onPair(async (pair) => {
+      const diff = () => Array.fromAsync(diffStores(pair.source, pair.copy));
+      const indexes = { byAge: { on: ['age'] }, ...FIRST.indexes } as const;
+      await declareTable(pair.source, { ...WITH_NOTE, indexes });
+      await pair.night();
+      expect(await diff()).toEqual([]);
+      await (await declareTable(pair.copy, FIRST)).dropIndex('byAge');
+      expect(await diff()).toEqual([{ table: 't', kind: 'changed' }]);
     }));
 
   test('a dropped unique index, whose values then repeat', () =>
