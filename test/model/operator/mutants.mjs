@@ -376,7 +376,7 @@ export const OPERATOR_MUTANTS = [
     name: 'a standby keeps its old schema',
     theme: 'cron',
     file: 'src/tools/export/tables/replace.ts',
-    from: 'replace ? wantedSchema(store, own, options) : copy;',
+    from: 'options.replace === true ? wantedSchema(store, own, options) : copy;',
     to: 'copy;',
   },
   {

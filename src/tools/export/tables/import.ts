@@ -19,6 +19,7 @@ import {
   isOnHBase,
   withRemedy,
 } from '../../../base/model/index.ts';
+import { changeOf } from '../../../base/model/descriptors/changes.ts';
 import type { Connection, TableSchema } from '../../../base/model/index.ts';
 import { pinFolder } from '../../../storage/manifest/index.ts';
 import { DeferredRows } from './deferred_rows.ts';
@@ -28,7 +29,7 @@ import { chainsOf, chooseTables, createTable, describeGaps } from './import_targ
 import { exportedOf, hasRows, missingTables, specOf } from './import_targets.ts';
 import type { Chosen } from './import_targets.ts';
 import { describeDrift } from './copy_schema.ts';
-import { alterTable, emptyTable, markImport, planReplacements } from './replace.ts';
+import { markImport, planReplacements } from './replace.ts';
 import type { Replacement } from './replace.ts';
 import { entryFault } from '../../common/checked_file.ts';
 import { sideBySide, Work } from '../../common/index.ts';
@@ -87,9 +88,15 @@ export async function importTables(
   await prepareTargets(context, plan).catch(refuse);
   // The checks may have taken minutes, in which a program may have begun to use a table.
   if (replaced.length > 0) await planReplacements(store, work, existing, options);
-  for (const one of replaced) await emptyTable(store, one);
+  const { admin } = store;
+  for (const { target, isEmptied, altered } of replaced) {
+    // The splits of one key may cut the prefixes of another.
+    if (isEmptied) await admin.truncateTable(target, { preserveSplits: !altered.includes('key') });
+  }
   await markImport(context, 'begun');
-  for (const one of replaced) await alterTable(store, one);
+  for (const { target, wanted } of replaced.filter(({ altered }) => altered.length > 0)) {
+    await admin.alterTable(changeOf(await admin.describeTable(target), wanted, true));
+  }
   const chains = await writeTables(context, plan).catch(async (error: unknown) => {
     throw await addKept(context, plan, await explain(error));
   });
@@ -334,7 +341,7 @@ async function prepareTargets(
   );
   for (const spec of specs) parseTable(spec, isCellar ? {} : BY_SERVER);
   for (const one of chosen.filter(({ target }) => !missing.has(target))) {
-    const planned = replaced.find(({ target }) => target === one.target)?.schema;
+    const planned = replaced.find(({ target }) => target === one.target)?.wanted;
     await new TableImport(context, one).check(planned);
   }
   for (const spec of specs) await createTable(store, spec);

@@ -605,7 +605,7 @@ describe('replace', () => {
       },
     ],
     [
-      /table u was filled by the exports of another store/,
+      /table u was filled by another store/,
       async (scene) => {
         await scene.db.backups.create('/backups');
         await restoreBackup(scene.env, '/backups', '/store1', { tables: ['t'] });
