@@ -9,6 +9,7 @@ export {
   commitInOrder,
   readOutcomes,
   sizeOfWrites,
+  toWork,
   type RecordCommit,
 } from './expiry/record_commits.ts';
 export { findRecord, isOfRecord, needsRewrite, toChange } from './expiry/rewrite.ts';

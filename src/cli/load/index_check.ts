@@ -14,13 +14,10 @@ import { UniqueCheck } from './unique_check.ts';
 import { VersionCheck } from './version_check.ts';
 
 export class IndexCheck {
-  /** The lines that must begin a batch: each takes a value that an earlier line has given up. */
-  readonly batchStarts: Set<number> = new Set();
   readonly #indexes: readonly IndexEntries[];
-  readonly #unique: UniqueCheck | null;
+  readonly unique: UniqueCheck | null;
   readonly #versions: VersionCheck;
   readonly #store: PortableConnection;
-  #lastBatchStart = 0;
   /** The store's clock when it was last read. */
   #nowMs = -Infinity;
 
@@ -32,24 +29,27 @@ export class IndexCheck {
     this.#indexes = maintained.map((index) => new IndexEntries(keyedTableOf(schema), index));
     this.#versions = new VersionCheck(table, schema, this.#indexes, budget);
     const unique = this.#indexes.filter(({ index }) => index.isUnique);
-    this.#unique =
+    this.unique =
       unique.length === 0 ? null : new UniqueCheck(unique, steadyReadsOf(table, undefined), budget);
   }
 
-  /** Returns the next lines of the file, with a fault for each that would be refused. */
+  /** Returns the next lines, with a fault for each that would be refused, except as a duplicate. */
   async check(given: readonly LoadLine[]): Promise<readonly LoadLine[]> {
     if (this.#indexes.length === 0) return given;
     if (!isOnHBase(this.#store) && given.some((one) => 'put' in one && this.#isAhead(one.put)))
       this.#nowMs = Number((await (this.#store as Connection).tso()) >> TSO_LOGICAL_BITS);
     const lines = given.map((one) => checkLine(one, (put) => this.#requireFit(put)));
     const puts = lines.flatMap((one) => ('put' in one ? [one.put] : []));
-    if (puts.length === 0) return lines;
     const checksVersions = this.#versions.appliesTo(puts);
-    if (!checksVersions && this.#unique === null) return lines;
+    if (puts.length === 0 || (!checksVersions && this.unique === null)) return lines;
     if (checksVersions) await this.#versions.readAhead(puts);
-    await this.#unique?.readAhead(puts);
-    for (const [at, one] of lines.entries())
-      if ('put' in one) lines[at] = await this.#take(one.line, one.put, checksVersions);
+    await this.unique?.readAhead(puts);
+    for (const [at, one] of lines.entries()) {
+      if (!('put' in one)) continue;
+      const error = checksVersions ? await this.#versions.take(one.put, this.#nowMs) : null;
+      if (error === null) await this.unique?.take(one.put, one.line);
+      else lines[at] = { line: one.line, fault: error.message };
+    }
     return lines;
   }
 
@@ -75,19 +75,5 @@ export class IndexCheck {
         entries.columns.map((column) => findValue(put, column)),
         row,
       );
-  }
-
-  async #take(line: number, put: LinePut, checksVersions: boolean): Promise<LoadLine> {
-    const versions = checksVersions ? await this.#versions.plan(put, this.#nowMs) : null;
-    if (versions instanceof Error) return { line, fault: versions.message };
-    if (this.#unique !== null) {
-      const change = await this.#unique.plan(put);
-      if (change instanceof Error) return { line, fault: change.message };
-      if (change.followsLine >= this.#lastBatchStart)
-        this.batchStarts.add((this.#lastBatchStart = line));
-      this.#unique.apply(put, change, line);
-    }
-    if (versions !== null) this.#versions.apply(put, versions);
-    return { line, put };
   }
 }

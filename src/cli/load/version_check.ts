@@ -16,7 +16,7 @@ import { steadyReadsOf } from '../../records/index.ts';
 import { bypassError, findDeletedPut, findTtlOverwrite } from '../../core/engine/index.ts';
 import type { Budget } from './byte_map.ts';
 import { findValue, isOf, type LinePut } from './line_put.ts';
-import { NewestVersions, type Version, type Versions } from './newest_versions.ts';
+import { NewestVersions, type Version } from './newest_versions.ts';
 
 interface CheckedColumn extends IndexedColumn {
   readonly entries: IndexEntries;
@@ -61,8 +61,8 @@ export class VersionCheck {
     return this.#records.readAhead(puts);
   }
 
-  /** Returns the record's versions after a put that was read ahead, or the error of its write. */
-  async plan(put: LinePut, nowMs: number): Promise<Versions | Error> {
+  /** Takes the next put, which was read ahead. Returns the error of its write, or null. */
+  async take(put: LinePut, nowMs: number): Promise<Error | null> {
     const olds = this.#records.get(put.row);
     const versions: (Version | null)[] = [];
     for (const [at, column] of this.#columns.entries()) {
@@ -70,12 +70,8 @@ export class VersionCheck {
       if (next instanceof Error) return next;
       versions.push(next);
     }
-    return versions;
-  }
-
-  /** Remembers the result of `plan` for the later lines. */
-  apply({ row }: LinePut, versions: Versions): void {
-    this.#records.set(row, versions);
+    this.#records.set(put.row, versions);
+    return null;
   }
 
   async #afterPut(

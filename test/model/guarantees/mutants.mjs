@@ -294,8 +294,8 @@ export const MUTANTS = [
     promise: '`load` writes nothing',
     name: 'a load goes on after a failed check',
     file: 'src/cli/load/file.ts',
-    from: 'if (badCount <= errorsMax) return indexes;',
-    to: 'return indexes;',
+    from: 'if (badCount <= errorsMax) return duplicates;',
+    to: 'return duplicates;',
   },
   {
     promise: 'Programs keep working',

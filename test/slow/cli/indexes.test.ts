@@ -92,7 +92,6 @@ describe('the check before a load', () => {
     ['a value of the table', 'd,s4 e,s5 f,s1', ":4: Record 'f' has the same values as record 'a'"],
     ['a value of the file', 'd,s4 e,s5 f,s4', ":4: Record 'f' has the same values as record 'd'"],
     ['a value that a record keeps', 'a,s1 d,s4 e,s1', "as record 'a'"],
-    ['a value that a later line gives up', 'd,s4 e,s5 f,s1 a,s6', "as record 'a'"],
     ['a value that a bad line would give up', 'a,s2 d,s1', '2 bad line(s)'],
     ['a value that is too long', `d,s4 e,s5 f,${'x'.repeat(40_000)}`, 'which is too many'],
   ])('refuses %s, and writes nothing', async (_, lines, message) => {
@@ -106,6 +105,7 @@ describe('the check before a load', () => {
   test.each([
     ['the values that records have', 'a,s1 b,s2 c,s3', '', 'abc'],
     ['values that earlier lines give up', 'c,s4 b,s3 a,s2 d,s1', '', 'dabc'],
+    ['a value that a later line gives up', 'd,s4 f,s1 a,s6', '', 'fbcda'],
     ['a value that a repeated key gives up', 'd,s4 d,s5 e,s4', '--duplicates', 'abced'],
     ['a value that a newer one hides', 'a,s2', '--ts 1', 'abc'],
   ])('accepts %s', async (_, lines, flags, order) => {
