@@ -1,23 +1,12 @@
 /** `cellar load` of a CSV or TSV file whose header names the columns. */
 import { IllegalArgumentException, TYPED_KEY } from '../../base/model/index.ts';
-import {
-  UnreadableFileException,
-  detectDialect,
-  isBlank,
-  readRecords,
-  sampleAs,
-} from '../../base/text/index.ts';
+import { UnreadableFileException, isBlank } from '../../base/text/index.ts';
+import { detectDialect, sampleAs } from '../../base/text/index.ts';
 import type { TextReader, TextRecord } from '../../base/text/index.ts';
-import { TOTAL, findHeaderRow, repeatsHeader } from './header_row.ts';
+import { findHeaderRow, readRows, repeatsHeader } from './header_row.ts';
 import { NamedRows, type NamedLine } from './named_fields.ts';
-import {
-  givenDialect,
-  loadLine,
-  type FileFlags,
-  type LoadContext,
-  type LoadLine,
-  type LoadPlan,
-} from './plan.ts';
+import { givenDialect, loadLine } from './plan.ts';
+import type { FileFlags, LoadContext, LoadLine, LoadPlan } from './plan.ts';
 import { isDump } from './typed_fields.ts';
 
 const DUMP_DIALECT = {
@@ -60,7 +49,7 @@ export function planHeader(
     // In a dump, a key may be a space.
     !(isBlank(record) && (!isScanned || record.fields.join('') === '')) &&
     !repeatsHeader(header, record, reader.name);
-  const convert = (record: TextRecord, isLast = false): LoadLine => {
+  const convert = (record: TextRecord): LoadLine => {
     const { line, fields, fault } = record;
     if (fault !== null) return { line, fault: `${fault}; if quotes are text, give --no-quotes` };
     const escaped = isLiteral ? fields.find(hasScanEscape) : undefined;
@@ -69,22 +58,11 @@ export function planHeader(
       const remedy = `if scan --typed wrote the file, name its key ${TYPED_KEY} and load it again`;
       warn(`${reader.name}:${line}: '${escaped.slice(0, 40)}' is stored as it stands; ${remedy}`);
     }
-    const label = isLast ? (fields.find((field) => field !== '') ?? '') : '';
-    if (isLast && flags.headerLine === undefined && TOTAL.test(label)) {
-      const remedy = `--header-line ${header.line} loads every line below the header`;
-      return { line, fault: `'${label}' looks like a row of totals; ${remedy}` };
-    }
     const empties = marksEmpty ? record.quotedEmpty : undefined;
     return loadLine(line, () => rows.toPut(nameFields(fields, empties, positions, flags), line));
   };
   async function* lines(): AsyncGenerator<LoadLine[]> {
-    let last: TextRecord[] = [];
-    for await (const batch of readRecords(reader.blocks(), dialect)) {
-      const records = [...last, ...batch.filter(isData)];
-      last = records.splice(-1);
-      yield records.map((record) => convert(record));
-    }
-    yield last.map((record) => convert(record, true));
+    yield* readRows(reader, { dialect, width: header.fields.length, flags }, isData, convert);
     rows.checkTypes(reader.name);
   }
   return {

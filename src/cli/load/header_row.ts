@@ -1,13 +1,14 @@
-/** Finds the header of a table below the titles and export details that may stand above it. */
-import { UnreadableFileException, isBlank, separatorName } from '../../base/text/index.ts';
-import type { Sampled, TextRecord } from '../../base/text/index.ts';
-import type { FileFlags } from './plan.ts';
+/** Tells a table's header and rows from the titles above them and the totals below them. */
+import { UnreadableFileException, separatorName } from '../../base/text/index.ts';
+import { isBlank, readRecords } from '../../base/text/index.ts';
+import type { Dialect, Sampled, TextReader, TextRecord } from '../../base/text/index.ts';
+import type { FileFlags, LoadLine } from './plan.ts';
 
 /** Records among which the header is looked for. */
 const PREAMBLE_MAX = 30;
 
 /** The label of the row of totals that may stand below a table. */
-export const TOTAL: RegExp = /^(?:(?:grand |sub)?totals?|sum|summe|gesamt|totale|totaal):?$/i;
+const TOTAL = /^(?:(?:grand |sub)?totals?|sum|summe|gesamt|totale|totaal):?$/i;
 
 /** The mark that begins a comment. Some programs put one before their header, too: `#id,name`. */
 const COMMENT_MARK = /^(?:#+|\/\/|--(?=\s))/;
@@ -16,10 +17,10 @@ const NAME_WORDS_MAX = 2;
 const NUMBER_OR_DATE = /^[+-]?\d[\d.,:/TZ +-]*$/;
 const YEAR = /^(?:19|20)\d\d$/;
 
-const filledCount = ({ fields }: TextRecord): number =>
+export const filledCount = ({ fields }: TextRecord): number =>
   fields.filter((field) => field.trim() !== '').length;
 
-export const isMarkedAsComment = ({ fields }: TextRecord): boolean =>
+const isMarkedAsComment = ({ fields }: TextRecord): boolean =>
   COMMENT_MARK.test(fields[0]?.trim() ?? '');
 
 /** Returns the header. Throws UnreadableFileException where choosing one would be a guess. */
@@ -34,11 +35,7 @@ export function findHeaderRow(sampled: Sampled, name: string, flags: FileFlags):
     );
     return given ?? refuse(`no header begins in line ${flags.headerLine}`, 'check --header-line');
   }
-  if (records.every(isBlank))
-    refuse(
-      'the file is empty',
-      'it needs a header at least. For a table that may be empty, load a file named *.jsonl, or scan with --format csv',
-    );
+  if (records.every(isBlank)) refuse('the file is empty', 'it needs a header at least');
   if (width === 1) {
     const separator =
       flags.separator === undefined
@@ -100,6 +97,48 @@ export function repeatsHeader(header: TextRecord, record: TextRecord, file: stri
   );
 }
 
+/** Yields the lines of a table's rows. Throws UnreadableFileException at stray quotes. */
+export async function* readRows(
+  reader: TextReader,
+  { dialect, width, flags }: { dialect: Dialect; width: number; flags: FileFlags },
+  isData: (record: TextRecord) => boolean,
+  convert: (record: TextRecord) => LoadLine,
+): AsyncGenerator<LoadLine[]> {
+  // Many programs write tabs and bars without quoting.
+  const mayStray = flags.quotes === undefined && '\t|'.includes(dialect.separator);
+  const toLine = (record: TextRecord, isLast: boolean): LoadLine => {
+    if (mayStray && record.quotedEmpty && hidesRows(record, dialect.separator, width)) {
+      throw new UnreadableFileException(
+        `${reader.name}:${record.line}: a quote may be text, or begin a cell of several lines; give --no-quotes or --quotes`,
+      );
+    }
+    if (!isTotals(record, isLast, flags)) return convert(record);
+    return { line: record.line, fault: 'this looks like a row of totals; --keep-totals loads it' };
+  };
+  let held: TextRecord[] = [];
+  for await (const batch of readRecords(reader.blocks(), dialect)) {
+    const records = [...held, ...batch.filter(isData)];
+    held = records.slice(-1).some((last) => isTotals(last, true, flags)) ? records.splice(-1) : [];
+    yield records.map((record) => toLine(record, false));
+  }
+  yield held.map((record) => toLine(record, true));
+}
+
+/** Returns whether a record has several lines, each of which would be a whole row without quotes. */
+function hidesRows({ fields }: TextRecord, separator: string, width: number): boolean {
+  const lines = fields.join(separator).split(/[\r\n]+/);
+  return lines.length > 1 && lines.every((line) => line.split(separator).length === width);
+}
+
+function isTotals({ fields }: TextRecord, isLast: boolean, flags: FileFlags): boolean {
+  if (flags.columns === undefined && (!isLast || flags.headerLine !== undefined)) return false;
+  const label = fields.find((field) => field !== '') ?? '';
+  if (flags.keepTotals === true || !TOTAL.test(label)) return false;
+  // The keys of a file for ImportTsv may be words, as in a count of words, so it takes two signs.
+  const signs = [isLast, fields.includes(''), /^[A-Z]/.test(label)];
+  return flags.columns === undefined || signs.filter(Boolean).length > 1;
+}
+
 const linesAbove = ({ records }: Sampled, header: TextRecord): TextRecord[] =>
   records.filter((record) => record.line < header.line && !isLabel(record));
 
@@ -118,7 +157,7 @@ const namesNumbers = ({ fields }: TextRecord, below: readonly TextRecord[]): boo
   );
 
 /** A title, a comment or a line such as `Exported by:,Ann` cannot be the header. */
-const isLabel = (record: TextRecord): boolean =>
+export const isLabel = (record: TextRecord): boolean =>
   record.fault === null &&
   (filledCount(record) < 2 || isMarkedAsComment(record) || record.fields[0]!.endsWith(':'));
 

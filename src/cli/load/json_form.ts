@@ -3,22 +3,20 @@ import { IllegalArgumentException } from '../../base/model/index.ts';
 import { UnreadableFileException, readLines, type TextReader } from '../../base/text/index.ts';
 import { parseMembers } from './json_members.ts';
 import { NamedRows, type NamedLine } from './named_fields.ts';
-import {
-  loadLine,
-  type FileFlags,
-  type LoadContext,
-  type LoadLine,
-  type LoadPlan,
-} from './plan.ts';
+import { loadLine } from './plan.ts';
+import type { FileFlags, LoadContext, LoadLine, LoadPlan } from './plan.ts';
 
-/** Returns whether a file holds JSON lines. Throws UnreadableFileException for a JSON array. */
+/** Returns whether a file holds JSON lines. Throws UnreadableFileException for other JSON. */
 export function isJsonLines(sample: Buffer, name: string): boolean {
   const start = sample.toString('utf8', 0, 1000).trimStart();
-  if (/^\[\s*\{/.test(start)) {
+  if (/^\[\s*\{|^\{ *[\r\n]/.test(start)) {
+    const [form, filter] = start[0] === '[' ? ['one JSON array', "'.[]'"] : ['indented JSON', '.'];
     throw new UnreadableFileException(
-      `${name} is one JSON array, not an object a line: convert it with jq -c '.[]'`,
+      `${name} is ${form}, not an object a line: convert it with jq -c ${filter}`,
     );
   }
+  // The dump of an empty table is empty, unless it is CSV.
+  if (sample.length < 3 && start === '' && !/\.[ct]sv(?:\.gz)?$/i.test(name)) return true;
   return /^\{\s*"/.test(start) || /\.(?:jsonl?|ndjson)(?:\.gz)?$/i.test(name);
 }
 

@@ -103,7 +103,7 @@ async function loadNoise(keyOf, prepareDisk?) {
   limitDisk(cli.env.fs, 8 * MIB);
   prepareDisk?.(cli.env.fs);
   const { status, stderr } = await cli.run(
-    words('load t in.csv --columns HBASE_ROW_KEY,d:v --separator ,'),
+    words('load t in.csv --columns HBASE_ROW_KEY,d:v --separator , --header'),
   );
   expect(strayFiles(cli)).toEqual([]);
   cli.env.fs.capacityBytes = Infinity;
@@ -117,7 +117,7 @@ test('rows after the last spill count too', async () => {
 });
 
 test('rows that overwrite each other are not refused', async () => {
-  expect(await loadNoise((i) => i % 100)).toMatchObject({ status: 0, count: 101 });
+  expect(await loadNoise((i) => i % 100)).toMatchObject({ status: 0, count: 100 });
 });
 
 test('nor are rows on a file system that compresses', async () => {
@@ -131,5 +131,5 @@ test('nor are rows on a file system that compresses', async () => {
     fs.failWhen = ({ kind, path }) =>
       kind === 'write' && path.includes('tmp/bulk/') && writes++ === 0 ? 'full' : null;
   };
-  expect(await loadNoise((i) => i, compress)).toMatchObject({ status: 0, count: 1001 });
+  expect(await loadNoise((i) => i, compress)).toMatchObject({ status: 0, count: 1000 });
 });

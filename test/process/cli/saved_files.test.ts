@@ -119,7 +119,7 @@ describe('by the header', () => {
       want: /repeats line 2: give another --key/,
       cure: '--key id',
     },
-    { content: 'id,n\nu1,5\nTotal,5\n', want: /row of totals/, cure: '--header-line 1' },
+    { content: 'id,n\nu1,5\nTotal,5\n', want: /row of totals/, cure: '--keep-totals' },
     { content: 'u1,5\nu2,6\n', want: /looks like data/, cure: '--columns HBASE_ROW_KEY,f:n' },
     {
       content: 'a,,b,\nid,x,y,z\nu1,p,q,r\n',
@@ -164,37 +164,6 @@ describe('with --columns', () => {
     expect(await load(content, COLUMNS)).toMatchObject({ status: 0, rows: WANT });
   });
 
-  test.each([
-    {
-      content: windows1252('id,name\nu1,José\n'),
-      stays: 'Jos\\xE9',
-      flag: '--encoding windows-1252',
-      then: 'José',
-    },
-    {
-      content: 'id\tname\nu1\t"a""b"\n',
-      name: 'p.tsv',
-      stays: '"a""b"',
-      flag: '--quotes',
-      then: 'a"b',
-    },
-    { content: 'id, name\nu1, voilà\n', stays: ' voilà', flag: '--trim', then: 'voilà' },
-  ])(
-    'a reading that may be meant stays, and the warning names $flag',
-    async ({ content, name, stays, flag, then }) => {
-      const flags = '--header --columns HBASE_ROW_KEY,f:name';
-      const warning = expect.stringMatching(new RegExp(`^warning: .*${flag.split(' ')[0]}`));
-      expect(await load(content, flags, name)).toMatchObject({
-        stderr: warning,
-        rows: [{ 'f:name': stays }],
-      });
-      expect(await load(content, `${flags} ${flag}`, name)).toMatchObject({
-        stderr: '',
-        rows: [{ 'f:name': then }],
-      });
-    },
-  );
-
   test('a byte order mark is dropped where a record begins, and kept in a value', async () => {
     const content = '\ufeffa,1\r\n\ufeff"b","\ufeff2\n\ufeff"\r\n\ufeffc,3';
     const { rows } = await load(content, '--columns HBASE_ROW_KEY,f:n', 'p.csv', '--json');
@@ -229,14 +198,18 @@ describe('with --columns', () => {
     });
   });
 
+  test('another separator is taken if it fits better', async () => {
+    const ran = await load('u1;Smith, Ann\nu2;Zoë\nu3;Eve\n', '--columns HBASE_ROW_KEY,f:n');
+    expect(ran.stderr).toContain("so the separator is ';'");
+    expect(ran.rows![0]).toEqual({ row: 'u1', 'f:n': 'Smith, Ann' });
+  });
+
   test.each([
-    ['p.csv', 'u1;Smith, Ann\nu2;Zoë\nu3;Eve\n', 'Smith, Ann', /so the separator is ';'/],
-    ['p.csv', 'u1,a;b\nu2,c;d\n', 'a;b', /';' fits too/],
-    ['p.tsv', 'u1\ta,b\nu2,x\n', 'a,b', /',' fits too/],
-  ])('the separator of %s %j', async (name, content, value, warning) => {
-    const { stderr, rows } = await load(content, '--columns HBASE_ROW_KEY,f:n', name);
-    expect(stderr).toMatch(warning);
-    expect(rows![0]).toEqual({ row: 'u1', 'f:n': value });
+    ['p.csv', 'u1,a;b\nu2,c;d\n'],
+    ['p.tsv', 'u1\ta,b\nu2,x\n'],
+  ])('two separators fit %s %j', async (name, content) => {
+    const refused = { status: 1, stderr: expect.stringContaining('give --separator'), rows: null };
+    expect(await load(content, '--columns HBASE_ROW_KEY,f:n', name)).toMatchObject(refused);
   });
 
   test('--strict loads nothing if a line is bad', async () => {

@@ -96,17 +96,18 @@ test('a file whose keys do not fit the memory is refused, and --duplicates loads
   expect((await run('load t - --duplicates', stdin)).stdout).toContain('Loaded 300 lines');
 });
 
-test('the dump of an empty table loads, and an empty pipe names the forms that do', async () => {
+test.for([
+  '--format jsonl',
+  '--format csv',
+  '--json',
+  '--typed --format jsonl',
+  '--typed --format csv',
+])('the dump of an empty table loads: %s', async (format) => {
   const cli = new CliHarness();
   const run = newStore(cli);
   await run('create t f');
-  const dump = async (format: string) => (await run(`scan t --format ${format}`)).stdout;
-  await cli.writeFile('t.jsonl', await dump('jsonl'));
-  expect((await run('load t t.jsonl')).status).toBe(0);
-  expect((await run('load t -', await dump('csv'))).status).toBe(0);
-  // A producer that has failed writes the same.
-  expect(await run('load t -', await dump('jsonl'))).toMatchObject({
-    status: 1,
-    stderr: expect.stringMatching(/is empty.*\.jsonl.*--format csv/),
-  });
+  const { stdout } = await run(`scan t ${format}`);
+  await cli.writeFile('dump', stdout);
+  for (const file of ['dump', '-'])
+    expect(await run(`load t ${file}`, stdout)).toMatchObject({ status: 0, stderr: '' });
 });
