@@ -124,6 +124,16 @@ test.for([
     expect(await load('-', SORTED, '', cli)).toMatchObject({ status: 0, rows: ['1=u1'] });
 });
 
+test('a CSV file needs --key if the earlier key has moved, but not if it was renamed', async () => {
+  const cli = new CliHarness();
+  await load('-', 'id,active\nu1,0\n', '', cli);
+  expect(await load('-', 'active,id\n1,u1\n', '', cli)).toMatchObject({
+    status: 1,
+    rows: ['u1=0'],
+  });
+  expect(await load('-', 'user,active\nu1,2\n', '', cli)).toMatchObject({ rows: ['u1=2'] });
+});
+
 test('a dump records no key, and the next load does', async () => {
   const cli = new CliHarness();
   await load('-', '{"row":"u1","f:active":"0"}\n', '', cli);
