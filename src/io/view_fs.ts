@@ -21,21 +21,14 @@ import { InlineExecutor } from './inline_executor.ts';
 import { SimFs } from './sim/fs.ts';
 import { SeededRandom } from './sim/random.ts';
 
-/** Returns the path on the machine at which a new file of the view is written; null for memory. */
-type Overflow = (path: string) => string | null;
-
 export class ViewFs implements FileSystem {
   readonly #root: string;
   readonly #base: FileSystem;
   readonly #memory: FileSystem;
   /** Files of the machine by their path in the view, where memory has an empty file. */
   readonly #links = new Map<string, string>();
-  readonly #overflow: Overflow | undefined;
-  /** The machine's paths of the files that overflowed. Their writers remove them by these. */
-  readonly #overflowed = new Set<string>();
 
-  constructor(root: string, env: Env, overflow?: Overflow) {
-    this.#overflow = overflow;
+  constructor(root: string, env: Env) {
     this.#root = root;
     this.#base = env.fs;
     this.#memory = new SimFs({ random: new SeededRandom(0), clock: env.clock, isVolatile: true });
@@ -53,12 +46,6 @@ export class ViewFs implements FileSystem {
     if (!this.#isOwn(path)) {
       if (mode !== 'read') throw this.#refuse(path);
       return this.#base.open(path, 'read');
-    }
-    const outside = mode === 'create' ? this.#overflow?.(path) : null;
-    if (typeof outside === 'string') {
-      await this.link(outside, path);
-      this.#overflowed.add(outside);
-      return this.#base.open(outside, mode);
     }
     const link = this.#links.get(path);
     if (link === undefined || mode === 'create') return this.#memory.open(path, mode);
@@ -134,7 +121,6 @@ export class ViewFs implements FileSystem {
   }
 
   async remove(path: string): Promise<void> {
-    if (this.#overflowed.has(path)) return this.#base.remove(path);
     if (!this.#isOwn(path)) throw this.#refuse(path);
     await this.#memory.remove(path);
     for (const known of [...this.#links.keys()]) {
@@ -156,8 +142,8 @@ export class ViewFs implements FileSystem {
 }
 
 /** The environment of a view: everything of `env` but its files. Jobs run on the calling thread. */
-export function viewEnv(env: Env, root: string, overflow?: Overflow): Env {
-  const fs = new ViewFs(root, env, overflow);
+export function viewEnv(env: Env, root: string): Env {
+  const fs = new ViewFs(root, env);
   const view: Env = { ...env, fs, executor: new InlineExecutor(() => view) };
   return view;
 }

@@ -31,6 +31,10 @@ export class KeptKey {
     copyBytes(cell.block, cell.timestampAt, this.buf, timestampAt, 9);
   }
 
+  clear(): void {
+    this.length = this.#qualifierAt = 0;
+  }
+
   #grow(length: number): void {
     const grown = new Uint8Array(2 * length);
     grown.set(this.buf);

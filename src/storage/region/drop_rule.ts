@@ -12,9 +12,8 @@ import { greater, highOf, isLess, joinHalves, lesser, lowOf } from '../../base/c
 import type { CellView } from '../../base/cell/index.ts';
 import type { RowRange } from '../hfile/index.ts';
 import type { Memstore } from './memstore/index.ts';
-import { CompactionMatcher } from './scan/index.ts';
-import type { CompactionKind, DropSettings } from './scan/index.ts';
-import type { Store } from './store.ts';
+import { CompactionMatcher } from './scan/compaction_matcher.ts';
+import type { CompactionKind, DropSettings } from './scan/compaction_matcher.ts';
 import type { StoreFile } from './store_file.ts';
 
 /** The first and the last write number, both inclusive. */
@@ -45,7 +44,7 @@ type Layer = Memstore | StoreFile;
 /** Returns the scope of a rewrite of some of a store's memstores or files, which have cells. */
 export function findDropScope(
   region: { readonly startKey: Uint8Array; readonly endKey: Uint8Array },
-  store: Store | null,
+  store: { readonly memstores: readonly Layer[]; readonly files: readonly Layer[] } | null,
   inputs: readonly Layer[],
   kind: CompactionKind,
 ): DropScope {
@@ -111,8 +110,10 @@ export class RuleMatcher {
   readonly keepsPlainRows: boolean;
   readonly #rules: readonly { readonly rule: DropRule; readonly matcher: CompactionMatcher }[];
   readonly #row = new KeptKey();
-  /** The rows at which a rule's region begins or ends and that are still to come, the last first. */
-  readonly #borders: Uint8Array[];
+  /** The rows at which a rule's region begins or ends, in order, each with the spans after it. */
+  readonly #borders: { readonly row: Uint8Array; spans?: readonly Span[] }[];
+  /** The number of borders up to the current row. */
+  #passed = 0;
   /** For the rows up to the next border. */
   #spans: readonly Span[] = [];
 
@@ -121,7 +122,13 @@ export class RuleMatcher {
     this.#rules = rules.map((rule) => ({ rule, matcher: matcherOf(rule) }));
     this.keepsPlainRows = this.#rules.every(({ matcher }) => matcher.keepsPlainRows);
     const borders = rules.flatMap(({ fromRow, toRow }) => [fromRow, toRow]);
-    this.#borders = borders.sort((a, b) => compareBytes(b, a));
+    this.#borders = borders.sort(compareBytes).map((row) => ({ row }));
+  }
+
+  /** Lets the next cell begin any row, also an earlier one. */
+  restart(): void {
+    this.#row.clear();
+    for (const { matcher } of this.#rules) matcher.restart();
   }
 
   startsRow(cell: CellView): boolean {
@@ -146,11 +153,13 @@ export class RuleMatcher {
   #enterRow(cell: CellView): void {
     this.#row.set(cell);
     const { block, rowAt, rowLength } = cell;
-    let passed: Uint8Array | null = null;
-    for (let next; (next = this.#borders.at(-1)) !== undefined; passed = this.#borders.pop()!) {
-      if (compareRanges(block, rowAt, rowLength, next, 0, next.length) < 0) break;
-    }
-    if (passed !== null) this.#spans = this.#buildSpans(passed);
+    const isPassed = ({ row }: { row: Uint8Array }): boolean =>
+      compareRanges(block, rowAt, rowLength, row, 0, row.length) >= 0;
+    const borders = this.#borders;
+    while (this.#passed < borders.length && isPassed(borders[this.#passed]!)) this.#passed++;
+    while (this.#passed > 0 && !isPassed(borders[this.#passed - 1]!)) this.#passed--;
+    const last = borders[this.#passed - 1];
+    this.#spans = last === undefined ? [] : (last.spans ??= this.#buildSpans(last.row));
   }
 
   #buildSpans(row: Uint8Array): Span[] {

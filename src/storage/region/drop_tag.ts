@@ -13,26 +13,10 @@
  * Reads of the past are rare, so a copy that strips the tag is cheaper than a check in every
  * reader.
  */
-import {
-  END,
-  KEY_AT,
-  READY,
-  WAIT,
-  compareRanges,
-  putU16,
-  putU32,
-  u32,
-  CellFields,
-} from '../../base/cell/index.ts';
-import type { CellSource, CellView, SeekKey, SourceState } from '../../base/cell/index.ts';
+import { KEY_AT, putU16, putU32, u32, CellFields } from '../../base/cell/index.ts';
+import type { CellSource, CellView } from '../../base/cell/index.ts';
 import { DROP_TAG_SIZE } from '../../base/mutation/index.ts';
-
-/** The cursor operations of `DroppedAfter`, by which it recognizes a retry after WAIT. */
-const NEXT = 0;
-const SEEK = 1;
-const SEEK_TO_FIRST = 2;
-const SEEK_BEFORE_ROW = 3;
-const SEEK_TO_LAST_ROW = 4;
+import { FilteredSource } from './filtered_source.ts';
 
 /** Tag type of a cell's drop TSO. On disk: never changes. */
 export const TAG_DROP_TSO = 200;
@@ -45,7 +29,7 @@ export class CellCopy extends CellFields {
   /** Copies a cell and appends a drop tag to its tags. */
   setWithDrop(cell: CellView, dropHigh: number, dropLow: number): void {
     const tagsLength = cell.tagsLength + DROP_TAG_SIZE;
-    this.#set(cell, tagsLength);
+    this.set(cell, tagsLength);
     const at = this.tagsAt + cell.tagsLength;
     putU16(this.block, at, DROP_TAG_SIZE - 2);
     this.block[at + 2] = TAG_DROP_TSO;
@@ -55,11 +39,11 @@ export class CellCopy extends CellFields {
 
   /** Copies a cell without its last tag, which is the drop tag. */
   setWithoutDrop(cell: CellView): void {
-    this.#set(cell, cell.tagsLength - DROP_TAG_SIZE);
+    this.set(cell, cell.tagsLength - DROP_TAG_SIZE);
   }
 
   /** Copies the cell with its tags resized to `tagsLength`. The caller fills any added bytes. */
-  #set(cell: CellView, tagsLength: number): void {
+  set(cell: CellView, tagsLength: number): void {
     const bare = KEY_AT + u32(cell.block, cell.at) + cell.valueLength;
     const length = bare + (tagsLength === 0 ? 0 : TAGS_LENGTH_SIZE + tagsLength);
     if (length > this.block.length) this.block = Buffer.allocUnsafeSlow(2 * length);
@@ -105,167 +89,21 @@ export const dropLowOf = (cell: CellView): number =>
  * The cells of a merged history file that a reader at this TSO must see, without their drop tags.
  * Every cell is copied so that its length and tags stay consistent. Time-travel reads are rare
  * enough for that cost.
- *
- * A seek that returns WAIT while skipping hidden cells resumes from that position when it is
- * retried. If it started again, it would never finish with a cache too small for two blocks.
  */
-export class DroppedAfter implements CellSource {
-  readonly #source: CellSource;
+export class DroppedAfter extends FilteredSource {
+  readonly cell: CellCopy = new CellCopy();
   readonly #high: number;
   readonly #low: number;
-  readonly #singleRows: boolean;
-  readonly #copy: CellCopy = new CellCopy();
-  #row: Uint8Array = new Uint8Array(0);
-  /**
-   * The last move, whether WAIT interrupted its skipping, and whether the block was loaded since.
-   */
-  #move: number = NEXT;
-  #isInterrupted = false;
-  #isLoaded = false;
-  /** A backward move found no visible cell in its row, and got WAIT seeking the previous row. */
-  #isSeekingPreviousRow = false;
 
-  /** With `singleRows` it is read only within the row of its last `seek`, and looks no further. */
   constructor(source: CellSource, high: number, low: number, singleRows: boolean = false) {
-    this.#singleRows = singleRows;
-    this.#source = source;
+    super(source, singleRows);
     this.#high = high;
     this.#low = low;
   }
 
-  get cell(): CellView {
-    return this.#copy;
-  }
-
-  seek(key: SeekKey): SourceState {
-    if (this.#resumes(SEEK)) return this.#resumeForward();
-    const { row, rowAt, rowLength } = key;
-    if (this.#singleRows)
-      this.#row = Uint8Array.prototype.slice.call(row, rowAt, rowAt + rowLength);
-    return this.#forward(this.#source.seek(key));
-  }
-
-  seekToFirst(): SourceState {
-    return this.#resumes(SEEK_TO_FIRST)
-      ? this.#resumeForward()
-      : this.#forward(this.#source.seekToFirst());
-  }
-
-  next(): SourceState {
-    this.#move = NEXT;
-    return this.#forward(this.#source.next());
-  }
-
-  reseek(key: SeekKey): SourceState {
-    this.#move = NEXT;
-    return this.#forward(this.#source.reseek(key));
-  }
-
-  seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {
-    return this.#resumes(SEEK_BEFORE_ROW)
-      ? this.#resumeBackward()
-      : this.#backward(this.#source.seekBeforeRow(row, rowAt, rowLength));
-  }
-
-  seekToLastRow(): SourceState {
-    return this.#resumes(SEEK_TO_LAST_ROW)
-      ? this.#resumeBackward()
-      : this.#backward(this.#source.seekToLastRow());
-  }
-
-  async load(): Promise<void> {
-    await this.#source.load();
-    this.#isLoaded = true;
-  }
-
-  loadSync(): boolean {
-    this.#isLoaded = this.#source.loadSync?.() === true;
-    return this.#isLoaded;
-  }
-
-  close(): void {
-    this.#source.close();
-  }
-
-  /** Begins a move. Returns true if it is the retry of an interrupted move, after the load. */
-  #resumes(move: number): boolean {
-    const resumes = this.#isInterrupted && this.#isLoaded && this.#move === move;
-    this.#move = move;
-    this.#isInterrupted = false;
-    this.#isLoaded = false;
-    return resumes;
-  }
-
-  /** Marks the move as interrupted, so that its retry need not read the skipped blocks again. */
-  #interrupt(): typeof WAIT {
-    this.#isInterrupted = true;
-    this.#isLoaded = false;
-    return WAIT;
-  }
-
-  /** Resumes a forward move. It stays resumable, because one step may need several loads. */
-  #resumeForward(): SourceState {
-    const state = this.#source.next();
-    return state === WAIT ? this.#interrupt() : this.#forward(state);
-  }
-
-  /** Passes over hidden cells. */
-  #forward(first: SourceState): SourceState {
-    let state = first;
-    while (state === READY && !isDroppedAfter(this.#source.cell, this.#high, this.#low)) {
-      if (this.#singleRows && !this.#isInRow()) return END;
-      state = this.#source.next();
-      if (state === WAIT) return this.#interrupt();
-    }
-    if (state === READY) this.#copy.setWithoutDrop(this.#source.cell);
-    return state;
-  }
-
-  /** Skips hidden cells, and moves to the previous row whenever a row has no visible cell. */
-  #backward(first: SourceState): SourceState {
-    let state = first;
-    while (state === READY) {
-      const { block, rowAt, rowLength } = this.#source.cell;
-      this.#row = Uint8Array.prototype.slice.call(block, rowAt, rowAt + rowLength);
-      state = this.#skipHiddenInRow(READY);
-      if (state !== END) return state;
-      state = this.#seekPreviousRow();
-    }
-    return state;
-  }
-
-  /** Resumes a backward move where it got WAIT. */
-  #resumeBackward(): SourceState {
-    if (this.#isSeekingPreviousRow) return this.#backward(this.#seekPreviousRow());
-    const state = this.#skipHiddenInRow(this.#source.next());
-    return state === END ? this.#backward(this.#seekPreviousRow()) : state;
-  }
-
-  /** Skips hidden cells within the row. Returns END if the row has no visible cell. */
-  #skipHiddenInRow(first: SourceState): SourceState {
-    let state = first;
-    while (state === READY && this.#isInRow()) {
-      if (isDroppedAfter(this.#source.cell, this.#high, this.#low)) {
-        this.#copy.setWithoutDrop(this.#source.cell);
-        return READY;
-      }
-      state = this.#source.next();
-    }
-    if (state !== WAIT) return END;
-    this.#isSeekingPreviousRow = false;
-    return this.#interrupt();
-  }
-
-  /** Seeks to the previous row. */
-  #seekPreviousRow(): SourceState {
-    const state = this.#source.seekBeforeRow(this.#row, 0, this.#row.length);
-    if (state !== WAIT) return state;
-    this.#isSeekingPreviousRow = true;
-    return this.#interrupt();
-  }
-
-  #isInRow(): boolean {
-    const { block, rowAt, rowLength } = this.#source.cell;
-    return compareRanges(block, rowAt, rowLength, this.#row, 0, this.#row.length) === 0;
+  protected take(cell: CellView): boolean {
+    if (!isDroppedAfter(cell, this.#high, this.#low)) return false;
+    this.cell.setWithoutDrop(cell);
+    return true;
   }
 }

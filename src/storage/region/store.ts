@@ -9,10 +9,12 @@ import type { KeyHash } from '../hfile/index.ts';
 import { TTL_FOREVER } from '../../base/model/index.ts';
 import type { FamilySettings } from '../../base/model/index.ts';
 import { DeadCells } from './dead/dead_cells.ts';
+import type { DropRule } from './drop_rule.ts';
 import { DroppedAfter } from './drop_tag.ts';
 import { Memstore } from './memstore/index.ts';
 import type { SourceTally, StoreTally } from './explain_sources.ts';
 import { FileWindow } from './file_window.ts';
+import { RuledSource } from './ruled_source.ts';
 import type { StoreFile } from './store_file.ts';
 
 /** A file of cells that a flush or compaction dropped. */
@@ -43,7 +45,7 @@ export interface SourceOptions {
 /** The fields in which one version of a store may differ from the next. */
 type StoreFields = Pick<
   Store,
-  'settings' | 'memstore' | 'frozen' | 'files' | 'history' | 'flushedHigh' | 'flushedLow'
+  'settings' | 'memstore' | 'frozen' | 'files' | 'history' | 'drops' | 'flushedHigh' | 'flushedLow'
 >;
 
 export class Store {
@@ -55,6 +57,8 @@ export class Store {
   /** Newest first. */
   readonly files: readonly StoreFile[];
   readonly history: readonly HistoryFile[];
+  /** In a view of a backup: the rules, oldest first, that every read applies to the files. */
+  readonly drops: readonly DropRule[];
   /** Commits up to this TSO (in halves) are in the files, so log replay skips them. */
   readonly flushedHigh: number;
   readonly flushedLow: number;
@@ -68,20 +72,21 @@ export class Store {
     this.frozen = fields.frozen;
     this.files = fields.files;
     this.history = fields.history;
+    this.drops = fields.drops;
     this.flushedHigh = fields.flushedHigh;
     this.flushedLow = fields.flushedLow;
   }
 
   /** Returns a store without cells. */
   static empty(familyId: number, settings: FamilySettings): Store {
-    const layers = { memstore: new Memstore(), frozen: [], files: [], history: [] };
+    const layers = { memstore: new Memstore(), frozen: [], files: [], history: [], drops: [] };
     return new Store(familyId, { settings, ...layers, flushedHigh: 0, flushedLow: 0 });
   }
 
   /** Returns a store that differs in these fields. */
   with(changes: Partial<StoreFields>): Store {
-    const { settings, memstore, frozen, files, history, flushedHigh, flushedLow } = this;
-    const fields = { settings, memstore, frozen, files, history, flushedHigh, flushedLow };
+    const { settings, memstore, frozen, files, history, drops, flushedHigh, flushedLow } = this;
+    const fields = { settings, memstore, frozen, files, history, drops, flushedHigh, flushedLow };
     return new Store(this.familyId, { ...fields, ...changes });
   }
 
@@ -126,11 +131,11 @@ export class Store {
 
   /**
    * Returns the files that can have cells for a reader at this TSO, in the order of `sources`. Null
-   * if a merged history file is among them, whose cells only its cursor can judge.
+   * with `drops`, or if a merged history file is among them: only a cursor can judge such cells.
    */
   filesAt(high: number, low: number): StoreFile[] | null {
     const history = this.history.filter((file) => isDroppedAfter(file, high, low));
-    if (history.some(({ dropsByCell }) => dropsByCell)) return null;
+    if (this.drops.length > 0 || history.some(({ dropsByCell }) => dropsByCell)) return null;
     const window = new FileWindow();
     window.setRows(NO_BYTES, NO_BYTES, high, low);
     const files = [...this.files, ...history.map(({ file }) => file)];
@@ -139,7 +144,9 @@ export class Store {
 
   /** Fresh cursors, the newest first. The caller closes them. */
   sources(options: SourceOptions): CellSource[] {
-    const { points, cacheBlocks, window, hash = null, tally = null } = options;
+    const { points, cacheBlocks, hash = null, tally = null } = options;
+    // A file outside the read's times or columns may have the cells by which a rule drops others.
+    const window = this.drops.length > 0 ? undefined : options.window;
     const sources: CellSource[] = [this.memstore.cursor()];
     for (const memstore of this.frozen) sources.push(memstore.cursor());
     if (tally !== null) {
@@ -161,6 +168,8 @@ export class Store {
       const source = open(file, 'store');
       if (source !== null) sources.push(source);
     }
+    if (this.drops.length > 0)
+      sources.push(new RuledSource(sources.splice(1 + this.frozen.length), this.drops, points));
     const { high, low } = options;
     for (const history of this.history) {
       const { file, dropsByCell } = history;

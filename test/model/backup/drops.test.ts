@@ -1,10 +1,11 @@
 /**
  * A restore has exactly the cells that the store had, whatever its flushes and compactions dropped.
+ * A view of the backups reads what that restore gives.
  * The expected cells are those of raw scans of the store itself, which were taken at the time.
  */
 import { describe, expect, test } from 'vitest';
 import { LATEST, TYPE_DELETE_COLUMN, TYPE_PUT } from '../../../src/base/cell/index.ts';
-import type { Connection } from '../../../src/base/model/index.ts';
+import type { Connection, GetOptions, Result, ScanOptions } from '../../../src/base/model/index.ts';
 import { openEmbedded } from '../../../src/embedded/index.ts';
 import type { BackupScheduleOptions } from '../../../src/embedded/index.ts';
 import { SeededRandom } from '../../../src/io/index.ts';
@@ -18,8 +19,9 @@ import { seeds } from '../../support/rounds.ts';
 import { Site, TO } from '../../support/scheduled.ts';
 
 const ROWS = ['a', 'b', 'c', 'd'];
+const QUALIFIERS = ['', 'q', 'r'];
 const FAMILIES = [
-  { name: 'f' },
+  { name: 'f', BLOOMFILTER: 'ROWCOL' },
   { name: 'g', VERSIONS: 2, TTL: 20 },
   { name: 'k', VERSIONS: 2, KEEP_DELETED_CELLS: 'TRUE' },
   { name: 'm', VERSIONS: 3, MIN_VERSIONS: 1, TTL: 20 },
@@ -63,7 +65,7 @@ class Program {
   }
 
   #column() {
-    return `${this.#pick(this.#families)}:${this.#pick(['q', 'r'])}`;
+    return `${this.#pick(this.#families)}:${this.#pick(QUALIFIERS)}`;
   }
 
   /** Half of the writes give a timestamp, of which some are in the future. */
@@ -142,72 +144,129 @@ class Program {
 async function begin(seed: number, backup: Partial<BackupScheduleOptions> | null) {
   const site = new Site(seed);
   await site.open(null);
-  await site.db.admin.createTable({ name: 't', families: [...FAMILIES] });
+  // With tiny blocks, a row spans several.
+  const families = FAMILIES.map((one) => ({ ...one, ...(seed % 2 === 0 && { BLOCKSIZE: 64 }) }));
+  const configuration = { 'hbase.table.sanity.checks': 'false' };
+  await site.db.admin.createTable({ name: 't', families, configuration });
   await site.db.close();
   await site.open(backup);
   const program = new Program(site, seed);
   for (let i = 0; i < 30; i++) await program.step();
+  const points = new SeededRandom(seed);
   const wanted = new Map<bigint, readonly string[]>();
   const note = async (tso: bigint) => void wanted.set(tso, await cellsOf(site.db, tso));
   const run = async (steps: number) => {
     for (let i = 0; i < steps; i++) {
       await program.step();
-      if (i % 8 === 7) await note(await site.db.tso());
+      if (points.int(8) === 0) await note(await site.db.tso());
     }
   };
   return { site, run, note, wanted };
 }
 
-/** Compares a restore or a view as of each TSO, under a clock of that time, by which cells expire. */
+/** Returns the results of random reads of every kind, which the seed decides. */
+async function readAtRandom(db: Connection, seed: number, nowMs: number) {
+  const random = new SeededRandom(seed);
+  const pick = <T>(items: readonly T[]) => items[random.int(items.length)]!;
+  const maybe = <T extends object>(options: T) => (random.int(3) === 0 ? options : {});
+  const linesOf = (result: Result | null) =>
+    result?.cells.map(
+      ({ family, qualifier, ts, type, value }) =>
+        `${result.rowText} ${family}:${text(qualifier)}@${ts} ${type} ${text(value)}`,
+    );
+  const table = db.table('t');
+  const found: unknown[] = [];
+  for (let i = 0; i < 12; i++) {
+    const qualifier = pick(QUALIFIERS);
+    const filters = [
+      `ColumnRangeFilter('${qualifier}', true, 's', false)`,
+      `ValueFilter(=, 'substring:1')`,
+      'FirstKeyOnlyFilter()',
+      'ColumnPaginationFilter(2, 1)',
+    ];
+    const get: GetOptions = {
+      ...maybe({ versions: 1 + random.int(3) }),
+      ...maybe({ timeRange: { max: nowMs - random.int(20_000) } }),
+      ...maybe({ cacheBlocks: false }),
+      ...maybe({ filter: pick(filters) }),
+      ...maybe({ columns: FAMILIES.map(({ name }) => `${name}:${qualifier}`) }),
+    };
+    const scan: ScanOptions = {
+      ...get,
+      ...maybe({ reversed: true }),
+      ...maybe({ start: pick(ROWS) }),
+      ...(get.columns === undefined && maybe({ raw: true })),
+    };
+    found.push({
+      scan,
+      rows: (await table.scan(scan).toArray()).map(linesOf),
+      count: await table.count(scan),
+      row: linesOf(await table.get(pick(ROWS), get)),
+    });
+  }
+  return found;
+}
+
+/** Compares a restore and a view as of each TSO, under a clock of that time, by which cells expire. */
 async function judge(site: Site, wanted: ReadonlyMap<bigint, readonly string[]>) {
   expect((await verifyBackups(site.env, TO, null)).faults).toEqual([]);
   for (const [i, [asOf, cells]] of [...wanted].entries()) {
-    const env = { ...site.env, clock: new TestClock(physicalMsOf(asOf)) };
-    const restore = async () => {
-      await restoreBackup(env, TO, '/restored', { asOf, ...(i % 2 === 1 && { gatherBytes: 1 }) });
-      return openEmbedded('/restored', { env, autoCompact: false, logSegmentBytes: 65_536 });
-    };
-    const copy = await (i % 3 === 0 ? openReadOnly(env, TO, { asOf }) : restore());
-    const found = await cellsOf(copy).finally(() => copy.close());
-    expect(found, `as of ${asOf}`).toEqual(cells);
+    const nowMs = physicalMsOf(asOf);
+    const env = { ...site.env, clock: new TestClock(nowMs) };
+    await restoreBackup(env, TO, '/restored', { asOf, ...(i % 2 === 1 && { gatherBytes: 1 }) });
+    {
+      const options = { env, autoCompact: false, logSegmentBytes: 65_536 };
+      await using restored = await openEmbedded('/restored', options);
+      await using view = await openReadOnly(env, TO, { asOf });
+      expect(await cellsOf(restored), `a restore as of ${asOf}`).toEqual(cells);
+      // These come first, so that they wait for blocks.
+      expect(await readAtRandom(view, i, nowMs), `reads as of ${asOf}`).toEqual(
+        await readAtRandom(restored, i, nowMs),
+      );
+      expect(await cellsOf(view), `a view as of ${asOf}`).toEqual(cells);
+    }
     await site.fs.remove('/restored');
   }
 }
 
-describe('a restore has exactly the cells that the store had', { timeout: 120_000 }, () => {
-  test.each(seeds(10))('by hand, across crashes and after a merge, seed %i', async (seed) => {
-    const { site, run, note, wanted } = await begin(seed, null);
-    const ids: string[] = [];
-    for (let round = 0; round < 5; round++) {
-      const { id, toTso } = await site.db.backups.create(TO, { incremental: round > 0 });
-      ids.push(id);
-      await note(toTso);
-      if (round === 4) break;
-      await run(32);
-      if (round !== 1) continue;
-      // SKIP_WAL commits would not survive.
-      await site.db.admin.flush('t');
-      await site.machine.crash();
-      await site.open(null);
-    }
-    await judge(site, wanted);
-    await mergeBackups(site.env, TO, ids.slice(seed % 2));
-    await judge(site, new Map([...wanted].slice(-3)));
-  });
+describe(
+  'a restore and a view have exactly the cells that the store had',
+  { timeout: 120_000 },
+  () => {
+    test.each(seeds(10))('by hand, across crashes and after a merge, seed %i', async (seed) => {
+      const { site, run, note, wanted } = await begin(seed, null);
+      const ids: string[] = [];
+      for (let round = 0; round < 5; round++) {
+        const { id, toTso } = await site.db.backups.create(TO, { incremental: round > 0 });
+        ids.push(id);
+        await note(toTso);
+        if (round === 4) break;
+        await run(32);
+        if (round !== 1) continue;
+        // SKIP_WAL commits would not survive.
+        await site.db.admin.flush('t');
+        await site.machine.crash();
+        await site.open(null);
+      }
+      await judge(site, wanted);
+      await mergeBackups(site.env, TO, ids.slice(seed % 2));
+      await judge(site, new Map([...wanted].slice(-3)));
+    });
 
-  test.each(seeds(10))('from a schedule, whose store is restored too, seed %i', async (seed) => {
-    const backup = { restoreIfMissing: true };
-    const { site, run, wanted } = await begin(seed, backup);
-    await site.db.backups.sync();
-    for (let round = 0; round < 4; round++) {
-      await run(32);
+    test.each(seeds(10))('from a schedule, whose store is restored too, seed %i', async (seed) => {
+      const backup = { restoreIfMissing: true };
+      const { site, run, wanted } = await begin(seed, backup);
       await site.db.backups.sync();
-      if (round % 2 === 1) continue;
-      await site.db.close();
-      await site.fs.remove('/data');
-      await site.open(backup);
-    }
-    expect(await site.kinds()).toMatch(/^fi+$/);
-    await judge(site, wanted);
-  });
-});
+      for (let round = 0; round < 4; round++) {
+        await run(32);
+        await site.db.backups.sync();
+        if (round % 2 === 1) continue;
+        await site.db.close();
+        await site.fs.remove('/data');
+        await site.open(backup);
+      }
+      expect(await site.kinds()).toMatch(/^fi+$/);
+      await judge(site, wanted);
+    });
+  },
+);

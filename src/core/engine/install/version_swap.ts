@@ -7,7 +7,7 @@ import { highOf, lowOf } from '../../../base/cell/index.ts';
 import { invariant } from '../../../io/index.ts';
 import { droppedIdKey } from '../../../storage/manifest/index.ts';
 import type { Edit, TableRecord } from '../../../storage/manifest/index.ts';
-import type { Region, RegionVersion } from '../../../storage/region/index.ts';
+import { type DropRule, type Region, RegionVersion } from '../../../storage/region/index.ts';
 import type { CommitQueue } from '../commit/commit_queue.ts';
 import type { Reads } from '../read/reads.ts';
 import type { Catalog } from '../state/catalog.ts';
@@ -182,6 +182,14 @@ export class VersionSwap {
     const kept = new Set(next?.files);
     for (const file of old.files) if (!kept.has(file)) this.#deps.files.retire(file);
   }
+}
+
+/** Makes the reads of a family apply these rules. Only for a view, whose files never change. */
+export function dropOnRead(region: Region, family: string, drops: readonly DropRule[]): void {
+  const stores = region.stores.map((store) =>
+    store.settings.name === family ? store.with({ drops }) : store,
+  );
+  region.replaceVersion(new RegionVersion(stores, region.formerStores));
 }
 
 /** The memstores of a dropped table do not count against the budget. */

@@ -119,6 +119,11 @@ export class CompactionMatcher {
     return !this.#column.hasRowOf(cell);
   }
 
+  /** Makes the next cell begin a row, even if it has the row of the last one. */
+  restart(): void {
+    this.#column.clear();
+  }
+
   /** True: the cell is written to the file. False: it is dropped. Asked once for each cell, in key order. */
   keeps(cell: CellView): boolean {
     // Whether a put counts depends on markers and puts in other files too. HBase: IncludeAllCompactionQueryMatcher.

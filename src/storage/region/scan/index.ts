@@ -18,8 +18,8 @@
  *    marker or tag.
  * 3. run_source.ts passes the runs of any other row to store_matcher.ts, which has HBase's rules.
  * 4. merge_source.ts passes merged cursors to that matcher. It serves rows that span blocks, merged
- *    history files, gets with `cacheBlocks: false`, and explanations. Such a row gets cell cursors
- *    of its own, so its neighbours in a scan stay fast.
+ *    history files, drop rules, gets with `cacheBlocks: false`, and explanations. Such a row gets
+ *    cell cursors of its own, so its neighbours in a scan stay fast.
  *
  * A scan tests SingleColumnValueFilters in place (rows/row_judge.ts), so they do not count as
  * filters above. Other filters of scans, a transaction's own writes and reads under an earlier

@@ -294,6 +294,11 @@ export class MergeSource implements CellSource {
     this.#inRow = false;
   }
 
+  rest(): void {
+    this.reset();
+    for (const { source } of this.#slots) source.rest?.();
+  }
+
   #begin(): void {
     this.#isResolving = false;
     this.#inRow = false;

@@ -12,6 +12,7 @@ import type { Backup } from '../chain/format.ts';
 import { backupStoreId, findLostStores, originOf } from '../chain/origin.ts';
 import { BackupException } from '../../common/errors.ts';
 import { hasHadSchedule } from '../schedule/settings.ts';
+import type { Redo } from './drops.ts';
 
 /** Selects the backups, tables and point in time of a restore. */
 export interface ChoiceOptions {
@@ -42,8 +43,8 @@ export interface RestoreChoice extends ChosenChain {
   readonly isForeign: boolean;
   /** The chain is the checkpoint of a fork, whose files lie in a data folder and have no CRCs. */
   readonly isCheckpoint?: boolean;
-  /** Returns false for a table whose cells will never be read, which spares it the drops. */
-  readonly readsCells?: ((table: string) => boolean) | undefined;
+  /** Takes the drops that the restore would apply. Their files are then placed as they are. */
+  readonly leaveDrops?: (redo: Redo) => void;
 }
 
 type LinesOf = (backups: readonly Backup[]) => Line[];

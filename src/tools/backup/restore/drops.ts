@@ -21,7 +21,7 @@ export interface Drop {
 }
 
 /** Files of one region and family, and the rules that may drop their cells. */
-interface Redo {
+export interface Redo {
   readonly table: BuiltTable;
   readonly files: readonly BuiltFile[];
   readonly rules: readonly DropRule[];
@@ -29,12 +29,13 @@ interface Redo {
 
 /**
  * Applies the rules, which are given the oldest first, to tables that have spilled all their cells.
- * Throws IoException, CorruptionException or InterruptedIOException.
+ * With `leave`, no file is rewritten. Throws IoException, CorruptionException or InterruptedIOException.
  */
 export async function repeatDrops(
   builder: TableBuilder,
   drops: readonly Drop[],
   parallel: number,
+  leave?: (redo: Redo) => void,
 ): Promise<void> {
   const redos = [...Map.groupBy(drops, ({ target }) => target)].flatMap(([target, ofFamily]) =>
     planRedos(
@@ -42,6 +43,11 @@ export async function repeatDrops(
       ofFamily.map(({ rule }) => rule),
     ),
   );
+  for (const { table, files, rules } of redos) {
+    table.lacksMarkers ||=
+      files.some(({ facts }) => facts.level > 0) || rules.some(({ kind }) => kind === 'major');
+  }
+  if (leave !== undefined) return redos.forEach(leave);
   for (const { facts } of redos.flatMap(({ files }) => files)) {
     builder.work.bytesTotal += facts.sizeBytes;
   }
@@ -87,7 +93,6 @@ async function runRedo(builder: TableBuilder, { table, files, rules }: Redo): Pr
     bytesPerSecondMax: work.bytesPerSecondMax,
   });
   const level = Math.max(...files.map(({ facts }) => facts.level));
-  table.lacksMarkers ||= level > 0 || rules.some(({ kind }) => kind === 'major');
   if (file !== null)
     table.files.push({ region, family, facts: { ...describeNewFile(file), path, level } });
   await table.remove(files);

@@ -68,7 +68,7 @@ async function rehearse(
     view,
     mirror.dir,
     `${VIEW_ROOT}/store`,
-    { ...choice, readsCells: () => false },
+    { ...choice, leaveDrops: () => undefined },
     {
       ...options,
       link: true,

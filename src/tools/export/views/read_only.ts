@@ -1,18 +1,16 @@
 /**
  * Opens a data folder or a backup read only, without changing any of its files. Store files are
- * read in place. The WAL, the manifest and the files that a restore builds are kept in memory. Those
- * of a large chain go to a temporary folder, which the close removes.
+ * read in place. The WAL, the manifest and the files that a restore builds are kept in memory.
  */
 import { EmbeddedConnection, openRegionServer, SILENT } from '../../../core/engine/index.ts';
+import { dropOnRead } from '../../../core/engine/install/version_swap.ts';
 import type { Logger, OpenOptions, RegionServer } from '../../../core/engine/index.ts';
 import type { DeleteHistory } from '../../../core/engine/state/delete_markers.ts';
 import {
   CorruptionException,
-  DiskFullException,
   FileNotFoundException,
   FolderLockedException,
   listIfPermitted,
-  parentOf,
   viewEnv,
 } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
@@ -24,10 +22,11 @@ import {
   resolveDataFolder,
 } from '../../../storage/manifest/index.ts';
 import { DoNotRetryIOException } from '../../../base/model/index.ts';
-import { BACKUP_MANIFEST, type Backup, sizeOf } from '../../backup/chain/format.ts';
+import { BACKUP_MANIFEST } from '../../backup/chain/format.ts';
 import { holdsBackups } from '../../backup/chain/chains.ts';
 import { leaseBackups } from '../../backup/manage/readers.ts';
-import { type RestoreChoice, chooseForRestore } from '../../backup/restore/choose.ts';
+import { chooseForRestore } from '../../backup/restore/choose.ts';
+import type { Redo } from '../../backup/restore/drops.ts';
 import { restoreNew } from '../../backup/restore/restore.ts';
 import type { WorkOptions } from '../../common/index.ts';
 
@@ -36,7 +35,6 @@ const VIEW_ROOT = '/cellar-view';
 const VIEW_STORE = `${VIEW_ROOT}/store`;
 /** Segments are small, because they are allocated whole, here in memory, and nothing is committed. */
 const VIEW_OPTIONS: OpenOptions = { autoCompact: false, logSegmentBytes: 64 * 1024 };
-const IN_MEMORY_BYTES_MAX: number = 64 << 20;
 
 /** The options of {@link openReadOnly}. */
 export interface ReadOnlyOptions extends WorkOptions {
@@ -55,8 +53,6 @@ export interface ReadOnlyOptions extends WorkOptions {
   /** Receives the log messages of the store that is opened. Default: none. */
   readonly logger?: Logger;
 }
-
-type ViewOptions = ReadOnlyOptions & Pick<RestoreChoice, 'readsCells'>;
 
 /** A read-only connection to a data folder or a backup. Writes throw DoNotRetryIOException. */
 export class ReadOnlyConnection extends EmbeddedConnection {
@@ -98,12 +94,11 @@ export class ReadOnlyConnection extends EmbeddedConnection {
 /**
  * Opens `dir`: a data folder, a folder of backups, or one backup of it. Writes throw DoNotRetryIOException. Throws
  * FolderLockedException for a data folder that is in use, FileNotFoundException, and what restoring throws.
- * The caller must read no cell of a table for which `readsCells` returns false.
  */
 export async function openReadOnly(
   env: Env,
   dir: string,
-  options: ViewOptions = {},
+  options: ReadOnlyOptions = {},
 ): Promise<ReadOnlyConnection> {
   refuseBucket(dir, 'read tables in');
   const view = await openView(env, await resolveDataFolder(env.fs, dir), options);
@@ -111,7 +106,11 @@ export async function openReadOnly(
   return view;
 }
 
-async function openView(env: Env, dir: string, options: ViewOptions): Promise<ReadOnlyConnection> {
+async function openView(
+  env: Env,
+  dir: string,
+  options: ReadOnlyOptions,
+): Promise<ReadOnlyConnection> {
   const backup = await backupAt(env, dir, options.id ?? null);
   if (backup !== null) return openBackup(env, backup, options);
   await refuseUnlessFree(env, dir);
@@ -127,47 +126,33 @@ const openIn = (view: Env, { logger }: ReadOnlyOptions): Promise<RegionServer> =
 async function openBackup(
   env: Env,
   { dest, id }: { readonly dest: string; readonly id: string | null },
-  { readsCells, ...options }: ViewOptions,
+  options: ReadOnlyOptions,
 ): Promise<ReadOnlyConnection> {
   const lease = await leaseBackups(env, dest, (set) =>
     chooseForRestore(env, set, null, { ...options, ...(id === null ? {} : { id }) }),
   );
-  let temp: string | undefined;
-  const release = async (): Promise<void> => {
-    await lease.release();
-    if (temp !== undefined) await env.fs.remove(temp);
-  };
   try {
-    if (mayOutgrowMemory(lease.choice.chain)) temp = await env.newTempFolder?.();
-    const view = viewEnv(env, VIEW_ROOT, (path) =>
-      temp !== undefined && path.includes('/data/')
-        ? temp + path.slice(path.lastIndexOf('/'))
-        : null,
-    );
+    const view = viewEnv(env, VIEW_ROOT);
     await view.fs.ensureFolder(VIEW_ROOT);
-    const choice = { ...lease.choice, readsCells };
+    const redos: Redo[] = [];
+    const choice = { ...lease.choice, leaveDrops: (redo: Redo) => void redos.push(redo) };
     const { tso } = await restoreNew(view, dest, VIEW_STORE, choice, {
       ...options,
       link: true,
       // A read-only view could never decide them.
       transactions: 'leave',
     });
-    return new ReadOnlyConnection(await openIn(view, options), dest, tso, release);
+    const engine = await openIn(view, options);
+    for (const { table, files, rules } of redos) {
+      const { region, family } = files[0]!;
+      dropOnRead(engine.catalog.get(table.schema.name).regions[region]!, family, rules);
+    }
+    return new ReadOnlyConnection(engine, dest, tso, () => lease.release());
   } catch (error) {
-    await release();
-    if (temp === undefined || !(error instanceof DiskFullException)) throw error;
-    throw new DiskFullException(
-      `cannot read ${dest} in place: the temporary folder ${parentOf(temp)} has no space for the tables that were compacted since the full backup; set TMPDIR to a folder with space for them`,
-      temp,
-      { cause: error },
-    );
+    await lease.release();
+    throw error;
   }
 }
-
-/** A compaction since the full backup makes a restore rewrite that backup's files. */
-const mayOutgrowMemory = (chain: readonly Backup[]): boolean =>
-  chain.some(({ parts }) => parts.some(({ drops }) => drops !== undefined)) &&
-  chain.reduce((sum, backup) => sum + sizeOf(backup), 0) > IN_MEMORY_BYTES_MAX;
 
 /**
  * Returns where and how to open a view of the data folder `dir`, whose lock the caller holds. The

@@ -92,7 +92,7 @@ test('a restored table knows that its markers were purged, although it has no fi
   expect(history!.purgedTso).toBeGreaterThan(before);
 });
 
-test('a large chain is rewritten once, and its view is built in a temporary folder', async () => {
+test('a large chain is rewritten once, and its view is read in place', async () => {
   const site = await begin();
   const { db, fs } = site;
   const rows = Array.from({ length: 700 }, (_, i) => `r${1000 + i}`);
@@ -107,8 +107,7 @@ test('a large chain is rewritten once, and its view is built in a temporary fold
   await increment(site);
   const sizesOf = async (dir: string) =>
     Promise.all((await site.files(dir)).map(async (path) => (await fs.stat(path))!.sizeBytes));
-  const newTempFolder = () => fs.ensureFolder('/temp').then(() => '/temp');
-  const view = await openReadOnly({ ...site.env, newTempFolder }, TO);
+  const view = await openReadOnly(site.env, TO);
   const found = await view.table('t').scan({ prefix: 'r', raw: true, versions: 9 }).toArray();
   expect(
     found.map(({ rowText, cells }) => [rowText, cells.map(({ value }) => value.length)]),
@@ -117,9 +116,7 @@ test('a large chain is rewritten once, and its view is built in a temporary fold
       .filter((row) => row !== 'r1200')
       .map((row) => [row, [['r1100', 'r1600'].includes(row) ? 7 : 100_000]]),
   );
-  expect(Math.max(...(await sizesOf('/temp')))).toBeGreaterThan(30e6);
   await view.close();
-  expect(await fs.stat('/temp')).toBeNull();
   await restoreBackup(site.env, TO, '/restored');
   expect(await sizesOf('/restored/data')).toHaveLength(2);
 });
@@ -156,28 +153,50 @@ test('a file that is rewritten from its backup is verified, also for one table',
   await expect(site.restored({ tables: ['t'] })).rejects.toThrow(`backup ${full.id} is damaged`);
 });
 
-test('a view names a temporary folder that is full, and a command rewrites only its table', async () => {
+test('a view reads only the blocks of its rows, and of its columns in a wide row', async () => {
+  const site = await begin();
+  const value = Buffer.alloc(100_000);
+  for (let i = 10; i < 90; i++) {
+    await site.put(`r${i}`, value);
+    await site.db.table('t').put('wide', { [`f:${i}`]: value });
+  }
+  await site.db.backups.create(TO);
+  await deleteAndPurge(site, 'r17');
+  await increment(site);
+  let reads = 0;
+  site.machine.disk.failWhen = ({ kind, path }) => {
+    if (kind === 'read' && path.includes('/files/')) reads++;
+    return null;
+  };
+  await using view = await openReadOnly(site.env, TO);
+  const table = view.table('t');
+  expect(await table.get('r17')).toBeNull();
+  expect((await table.get('wide', { columns: ['f:80'] }))!.cells).toHaveLength(1);
+  expect(await table.count({ start: 'r16', stop: 'r19' })).toBe(2);
+  expect(reads).toBeGreaterThan(0);
+  expect(reads).toBeLessThan(25);
+});
+
+test('commands on a view see the drops, and none copies or changes its files', async () => {
   const cli = new CliHarness();
-  const { fs } = cli.env;
+  const run = (line: string) => cli.run(words(line));
   const db = await openEmbedded('/data', { env: cli.env, autoCompact: false });
-  for (const name of ['large', 'small']) await db.admin.createTable({ name, families: ['f'] });
-  const value = { 'f:q': Buffer.alloc(100_000) };
-  for (let i = 0; i < 700; i++) await db.table('large').put(`r${i}`, value);
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  await db.table('t').put('a', { 'f:q': 'ada' }, { ts: 5 });
   await db.backups.create(TO);
-  await db.table('large').delete('r1');
-  await db.table('small').delete('a');
+  await db.table('t').delete('a');
   await db.admin.flush();
-  for (const name of ['large', 'small']) await db.admin.compact(name, { major: true });
-  await db.table('small').put('a', { 'f:q': 'again' }, { ts: 5 });
+  await db.admin.compact('t', { major: true });
+  await db.table('t').put('a', { 'f:q': 'again' }, { ts: 5 });
   await db.backups.create(TO, { incremental: true });
   await db.close();
-  Object.assign(cli.env, { newTempFolder: () => fs.ensureFolder('/temp').then(() => '/temp') });
-  fs.capacityBytes = fs.usedBytes + 1e6;
-  const at = (line: string) => cli.run(words(`at ${TO} ${line}`));
-  expect((await at('count large')).stderr).toMatch(/^DiskFullException: .*temporary.*TMPDIR/);
-  expect(await fs.stat('/temp')).toBeNull();
-  expect((await at('list')).stdout).toBe('large\nsmall\n');
-  expect((await at('get default:small a')).stdout).toContain('again');
+  expect((await run(`at ${TO} get t a`)).stdout).toContain('again');
+  expect(await run(`diff ${TO} /data`)).toMatchObject({ status: 0 });
+  expect(await run(`at ${TO} export t /out --raw`)).toMatchObject({ status: 0 });
+  await run('import /out --create --data /copy');
+  expect((await run('get t a --data /copy')).stdout).toContain('again');
+  for (const line of ['fork /fork', 'backup create /other', 'snapshot create s t', 'split t m'])
+    expect((await run(`at ${TO} ${line}`)).status, line).not.toBe(0);
 });
 
 /** Returns a closed store whose chain lacks a purge, and has the version of 0.9.0. */
