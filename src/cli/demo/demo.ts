@@ -2,7 +2,7 @@
 import { gunzip } from 'node:zlib';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { Env } from '../../io/index.ts';
+import { type Env, toError } from '../../io/index.ts';
 import {
   DoNotRetryIOException,
   TableExistsException,
@@ -119,16 +119,21 @@ async function describeTable(connection: Connection, name: string): Promise<stri
     );
     return shown.length === 0 ? family.name : `${family.name} (${shown.join(', ')})`;
   });
-  const rows = table.enabled ? await connection.table(name).count({ limit: COUNT_MAX + 1 }) : null;
+  const rows = table.enabled ? await describeRows(connection.table(name)) : 'disabled';
   const indexes = readIndexes(table).map((index) => index.name);
   const ofIndexes = indexes.length === 0 ? '' : `; indexes ${indexes.join(', ')}`;
-  return `${name}: ${rowsText(rows)}, families ${described.join(', ')}${ofIndexes}`;
+  return `${name}: ${rows}, families ${described.join(', ')}${ofIndexes}`;
 }
 
-function rowsText(rows: number | null): string {
-  if (rows === null) return 'disabled';
-  if (rows > COUNT_MAX) return `more than ${COUNT_MAX.toLocaleString('en')} rows`;
-  return rows === 1 ? '1 row' : `${rows.toLocaleString('en')} rows`;
+/** Never throws, because a table that cannot be read must not keep the others from being served. */
+async function describeRows(table: Table): Promise<string> {
+  try {
+    const rows = await table.count({ limit: COUNT_MAX + 1 });
+    if (rows > COUNT_MAX) return `more than ${COUNT_MAX.toLocaleString('en')} rows`;
+    return rows === 1 ? '1 row' : `${rows.toLocaleString('en')} rows`;
+  } catch (error) {
+    return `rows not counted (${toError(error).message})`;
+  }
 }
 
 /** Commands to try, and what each shows. */

@@ -1,9 +1,10 @@
 /** `serve` in process: the host around it is a fake, the store and the sockets are real. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { SOURCE_ROW } from '../../../src/cli/demo/data.ts';
 import { programName } from '../../../src/cli/runtime/program_name.ts';
 import { shellWord } from '../../../src/io/shell_word.ts';
 import { runServe } from '../../../src/cli/server/serve.ts';
@@ -87,6 +88,25 @@ class Run {
     ]);
   }
 }
+
+test.each([false, true])('a damaged block only degrades it; with the demo: %s', async (demo) => {
+  {
+    await using db = await openEmbedded(dir);
+    for (const name of ['quakes', 'whole']) {
+      await db.admin.createTable({ name, families: ['event'] });
+      await db.table(name).put(SOURCE_ROW, { 'event:quakes': '1' });
+    }
+    await db.admin.flush();
+    const file = path.join(dir, (await db.files('quakes'))[0]!.path);
+    writeFileSync(file, readFileSync(file).fill('X', 40, 48));
+  }
+  const run = new Run({ dir, demo });
+  const { http } = await run.ready();
+  expect(run.err).toMatch(/quakes: rows not counted \(.*data.*\n +whole: 1 row/);
+  expect(await (await fetch(`${http}/health`)).text()).toContain('degraded');
+  run.stop();
+  expect(await run.status).toBe(0);
+});
 
 test('one line when ready, a banner beside it, a clean end', async () => {
   const run = new Run({ dir, demo: true, rpcPort: 0 });
