@@ -4,7 +4,6 @@ import { InterruptedIOException } from '../../tools/common/index.ts';
 import { deleteScanned } from '../../base/calls/index.ts';
 import { maintaining } from '../../records/index.ts';
 import { IllegalArgumentException, isOnHBase } from '../../base/model/index.ts';
-import { CliContext } from '../runtime/context.ts';
 import { describe } from '../targets/table_types.ts';
 import type { Column, DeleteSpec, PortableTable, MutationOptions } from '../../base/model/index.ts';
 import { parseScan, parseShellColumn, parseShellColumns } from './read_arguments.ts';
@@ -81,7 +80,7 @@ function deletion(name: 'delete' | 'deleteall', usage: string): ShellCommand {
       requireArgumentCount(args, name === 'deleteall' ? 2 : 3, 5);
       const table = textArgument(args, 0, 'table');
       const spec = deleteSpec(args, name);
-      reportEmptySelectors(session, args, name);
+      refuseEmptySelectors(args, name);
       if (isHash(args[1])) return deleteRows(session, table, args[1], spec);
       const target = await writable(session.store, table);
       const tso = await target.delete(await rowArgument(session, args), spec);
@@ -90,21 +89,21 @@ function deletion(name: 'delete' | 'deleteall', usage: string): ShellCommand {
   };
 }
 
-/** Warns of each argument of a delete that is given, but empty or nil, and so limits nothing. */
-function reportEmptySelectors({ io }: ShellSession, args: ShellArguments, command: string): void {
+/** Throws for an argument that is given, but empty or nil. HBase would delete without that limit. */
+function refuseEmptySelectors(args: ShellArguments, command: string): void {
   const [, rows, columns, ts] = args;
   const prefix = isHash(rows) ? (rows.get('ROWPREFIXFILTER') ?? null) : null;
   // An empty column is how `deleteall` takes a timestamp for the whole row.
   const isPlaceholder = command === 'deleteall' && ts !== undefined && ts !== null;
   const isEmpty = columns === '' || parseShellColumns(columns).length === 0;
-  const { mistakes } = new CliContext(io);
-  const report = (option: string, text: string): void =>
-    mistakes.report('CELLAR_EMPTY_SELECTOR', `${command}: ${option} ${text}`, { option });
+  const refuse = (text: string): never => {
+    throw new IllegalArgumentException(`${command} deleted nothing: ${text}`);
+  };
   if (prefix !== null && rubyString(prefix).length === 0)
-    report('ROWPREFIXFILTER', 'is empty, so it selects every row');
+    refuse('ROWPREFIXFILTER is empty. To delete every row, use truncate_preserve');
   if (columns !== undefined && isEmpty && !isPlaceholder)
-    report('the column', 'is empty, so it selects the whole row');
-  if (ts === null) report('the timestamp', 'is nil, so it does not limit the delete');
+    refuse('the column is empty. To delete the whole row, use deleteall without a column');
+  if (ts === null) refuse('the timestamp is nil. Give it a value, or omit it');
 }
 
 function deleteSpec(args: ShellArguments, command: 'delete' | 'deleteall'): DeleteSpec {

@@ -400,18 +400,18 @@ test('a flag does not swallow another', async () => {
 });
 
 test.for([
-  ["deleteall 'a', {ROWPREFIXFILTER => ''}", 0, true],
-  ["deleteall 'a', 'r1', ''", 2, true],
-  ["deleteall 'a', 'r1', []", 2, true],
-  ["deleteall 'a', 'r1', nil", 2, true],
-  ["deleteall 'a', 'r1', 'f:q', nil", 3, true],
-  ["delete 'a', 'r1', ''", 2, true],
+  ["deleteall 'a', {ROWPREFIXFILTER => ''}", 4, true],
+  ["deleteall 'a', 'r1', ''", 4, true],
+  ["deleteall 'a', 'r1', []", 4, true],
+  ["deleteall 'a', 'r1', nil", 4, true],
+  ["deleteall 'a', 'r1', 'f:q', nil", 4, true],
+  ["delete 'a', 'r1', ''", 4, true],
   ["deleteall 'a', 'r1', '', 5", 4, false],
   ["deleteall 'a', 'r1'", 2, false],
   ["deleteall 'a', {ROWPREFIXFILTER => 'r1'}, 'f'", 3, false],
-] as const)('in the shell, %s leaves %i cells', async ([line, cells, isWarned]) => {
+] as const)('in the shell, %s leaves %i cells', async ([line, cells, isRefused]) => {
   const run = await withTables();
   const { status, stderr } = await run(`shell -e "${line}"`);
-  expect([status, stderr.includes('CELLAR_EMPTY_SELECTOR')]).toEqual([0, isWarned]);
+  expect([status, stderr.includes('deleted nothing')]).toEqual([isRefused ? 1 : 0, isRefused]);
   expect((await run('scan a --format value')).stdout).toBe('old\n'.repeat(cells));
 });

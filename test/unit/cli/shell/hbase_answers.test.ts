@@ -29,11 +29,17 @@ const DIFFERENCES: Record<string, string[]> = {
   ],
   // HBase deletes nothing, and does not say so.
   "delete 'sh_d', 'v4', 'f'": ['ERROR'],
-  // HBase deletes the same, but does not warn.
-  "d.delete 'v5', '', 10": ['CELLAR_EMPTY_SELECTOR'],
-  "deleteall 'sh_d', {ROWPREFIXFILTER => ''}": ['CELLAR_EMPTY_SELECTOR'],
+  // HBase deletes the whole row, and every row.
+  "d.delete 'v5', '', 10": ['ERROR'],
+  "deleteall 'sh_d', {ROWPREFIXFILTER => ''}": ['ERROR'],
   // HBase counts 3 of the table's 4 regions.
   "count 'hbase:meta', {ROWPREFIXFILTER => 'sh_h,'}": ['4 row(s)'],
+};
+
+/** These follow a refused line and do what HBase did, so that later answers can be compared. */
+const REMEDIES: Readonly<Record<string, string>> = {
+  "d.delete 'v5', '', 10": "d.deleteall 'v5', '', 10\n",
+  "deleteall 'sh_d', {ROWPREFIXFILTER => ''}": "truncate_preserve 'sh_d'\n",
 };
 
 /** Progress reports of schema changes, and Ruby's echo of a value, are worded differently. */
@@ -43,7 +49,6 @@ function normalize(lines: readonly string[]): string[] {
   if (lines.some((line) => /^(ERROR|\w+Error)\b/.test(line))) return ['ERROR'];
   return lines
     .map((line) => line.trim().replaceAll(/ +/g, ' '))
-    .map((line) => line.replace(/^warning: .*\((\w+)\)$/, '$1'))
     .filter((line) => line !== '' && !PROSE.test(line))
     .map((line) => line.replaceAll(/[0-9a-f]{32}/g, 'ID').replaceAll(/(?<=p=|,)\d{13}\b/g, 'NOW'));
 }
@@ -56,7 +61,7 @@ test("the shell answers as HBase's shell did", async () => {
     .map((block) => block.split('\n'))
     .map(([line = '', ...answer]) => ({ line, answer: DIFFERENCES[line] ?? normalize(answer) }));
   expect(cases.length).toBeGreaterThan(280);
-  const script = cases.map(({ line }) => `puts '@@'\n${line}\n`).join('');
+  const script = cases.map(({ line }) => `puts '@@'\n${line}\n${REMEDIES[line] ?? ''}`).join('');
   const { stdout } = await new CliHarness().run(['shell'], { stdin: script, isMerged: true });
   const answers = stdout.split('@@\n').slice(1);
   expect(
