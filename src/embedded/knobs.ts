@@ -118,8 +118,9 @@ export function findKnob(name: string): KnobDescription {
 export function knobValue(name: string, given: unknown): boolean | number {
   const { type } = findKnob(name);
   if (type === 'bool') {
-    if (given === true || given === 'true' || given === '1') return true;
-    if (given === false || given === 'false' || given === '0') return false;
+    const word = typeof given === 'string' ? given.toLowerCase() : given;
+    if (word === true || word === 'true' || word === '1') return true;
+    if (word === false || word === 'false' || word === '0') return false;
     throw new IllegalArgumentException(`${name} is true or false, not ${shown(given)}`);
   }
   const number =

@@ -139,8 +139,8 @@ function parseValue({ name, option, type, unit }: OptionDescription, given: unkn
   const refusal = (wanted: string): IllegalArgumentException =>
     new IllegalArgumentException(`${name} must be ${wanted}, not ${shown(given)}`);
   if (type === 'bool') {
-    if (!/^(?:true|false|1|0)$/.test(given)) throw refusal('true or false');
-    return given === 'true' || given === '1';
+    if (!/^(?:true|false|1|0)$/i.test(given)) throw refusal('true or false');
+    return given.toLowerCase() === 'true' || given === '1';
   }
   if (type === 'int') return parseAmount(name, unit, given);
   if (option === 'tsoFloor') {

@@ -56,7 +56,11 @@ export async function readConfig(sources: ConfigSources): Promise<Config> {
   }
   const file = path === undefined ? {} : await readFile(sources.env, path);
   const { http, ...named } = file;
-  const { variables } = sources;
+  // Kubernetes sets CELLAR_REST_PORT=tcp://… for a service named cellar-rest.
+  const variables = Object.fromEntries(
+    Object.entries(sources.variables).filter(([, value = '']) => !/^(?:$|tcp:\/\/)/.test(value)),
+  );
+  refuseMisspelt(variables);
   const values: (readonly [string, unknown])[] = [
     ...Object.entries(named),
     ...Object.entries(knobsOfEnvironment(variables)),
@@ -82,21 +86,33 @@ export async function readConfig(sources: ConfigSources): Promise<Config> {
 const settingNames = (): string[] =>
   [...KNOBS, ...OPEN_OPTIONS].map(({ name }) => name).concat(LISTENER_SETTINGS);
 
+const UNIT = /_(?:ms|seconds?|minutes|hours|days|bytes|size|[kmg]b|max)$/;
+
+/** Returns the setting that is at most two edits away, or differs only in its unit; or null. */
+function nearestSetting(name: string): string | null {
+  const forms = [name, name.replace(UNIT, '')];
+  const names = settingNames();
+  return closest(name, names) ?? names.find((one) => forms.includes(one.replace(UNIT, ''))) ?? null;
+}
+
 /**
- * Returns a warning for each variable that nearly names a setting. They are not refused, because
- * the environment also has the variables of other programs.
+ * Throws for a variable that nearly names a setting which is not set. Other variables may belong to
+ * other programs, as do addresses such as CELLAR_TEST_PORT.
  */
-export function misspeltVariables(variables: ConfigSources['variables']): string[] {
-  const known = settingNames().map((name) => `CELLAR_${name.toUpperCase()}`);
-  return Object.keys(variables).flatMap((name) => {
-    const hint = name.startsWith('CELLAR_') && !known.includes(name) ? closest(name, known) : null;
-    return hint === null ? [] : [`ignoring the variable ${name}; did you mean ${hint}?`];
-  });
+function refuseMisspelt(variables: ConfigSources['variables']): void {
+  for (const name of Object.keys(variables)) {
+    if (!name.startsWith('CELLAR_') || /_(?:HOST|PORT)$/.test(name)) continue;
+    const meant = nearestSetting(name.slice('CELLAR_'.length).toLowerCase())?.toUpperCase();
+    if (meant === undefined || `CELLAR_${meant}` in variables) continue;
+    throw new IllegalArgumentException(
+      `unknown setting ${name} in the environment; did you mean CELLAR_${meant}?`,
+    );
+  }
 }
 
 function requireKnob(name: string, where: string): void {
   if (KNOBS.some((knob) => knob.name === name)) return;
-  const hint = closest(name, settingNames());
+  const hint = nearestSetting(name);
   const remedy = hint === null ? "'cellar config list' names them all" : `did you mean ${hint}?`;
   throw new IllegalArgumentException(`unknown setting ${name}${where}; ${remedy}`);
 }

@@ -1,7 +1,7 @@
 /** `cellar serve`: opens a store, prints a banner, and listens until it is stopped. */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { Logger } from '../../core/engine/index.ts';
-import { DiskFullException, RealFs, measureSync, shellWord } from '../../io/index.ts';
+import { DiskFullException, RealFs, isDamage, measureSync, shellWord } from '../../io/index.ts';
 import type { Env, SyncMeasure } from '../../io/index.ts';
 import { IllegalArgumentException } from '../../base/model/index.ts';
 import type { Connection, Durability } from '../../base/model/index.ts';
@@ -22,7 +22,7 @@ import type { HostPort, ServerOptions } from '../../server/index.ts';
 import { openFromHolder } from '../../multiprocess/index.ts';
 import { DEMO_VIEW } from '../demo/data.ts';
 import { demoCommands, loadDemo } from '../demo/demo.ts';
-import { misspeltVariables, readConfig } from './config_file.ts';
+import { readConfig } from './config_file.ts';
 import type { Config } from './config_file.ts';
 import { demoProgress } from '../demo/progress.ts';
 import { addGatewayFlags, gatewayPort, gatewaysOf, requestMemoryOf } from './gateway_options.ts';
@@ -339,7 +339,6 @@ async function loadConfig(options: ServeOptions, host: ServeHost, logger: Logger
     ...(options.config === undefined ? {} : { file: options.config }),
     ...(options.set === undefined ? {} : { flags: options.set }),
   });
-  for (const warning of misspeltVariables(host.variables ?? {})) logger.warn({}, warning);
   for (const warning of findIdleFlags(options)) logger.warn({}, warning);
   return config;
 }
@@ -450,6 +449,9 @@ async function loadDemoShown(
   const display = demoProgress(write, host.terminal);
   try {
     await loadDemo(connection, host.env, display.report, signal);
+  } catch (error) {
+    // The banner and the status report the damage.
+    if (!isDamage(error)) throw error;
   } finally {
     display.stop();
   }

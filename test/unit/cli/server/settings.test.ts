@@ -1,7 +1,7 @@
 /** Options of `open` from config files, the environment and flags, and those that the store keeps. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { misspeltVariables, readConfig } from '../../../../src/cli/server/config_file.ts';
+import { readConfig } from '../../../../src/cli/server/config_file.ts';
 import { GATEWAY_SETTINGS, requestMemoryOf } from '../../../../src/cli/server/gateway_options.ts';
 import { processHost, serveCommand } from '../../../../src/cli/server/serve.ts';
 import { OPEN_OPTIONS } from '../../../../src/embedded/index.ts';
@@ -131,20 +131,46 @@ test('an opener that gives no retention keeps what an earlier one asked for', as
   expect(await session(env, async (db) => db.engine.settings.historyRetentionMs)).toBe(1000);
 });
 
-test('a variable that nearly names a setting gets a warning, and no other does', () => {
-  const names = [
-    'MEMSTORE_BYTS',
-    'MEMSTORE_BYTES',
-    'DATA',
-    'CONFIG',
-    'LOG_LEVEL',
-    'TLS_CA',
-    'USER',
-    'TIMEOUT',
-    'PORT',
-  ];
-  const variables = Object.fromEntries(names.map((name) => [`CELLAR_${name}`, '1']));
-  expect(misspeltVariables({ ...variables, MEMSTORE_BYTS: '1' })).toEqual([
-    'ignoring the variable CELLAR_MEMSTORE_BYTS; did you mean CELLAR_MEMSTORE_BYTES?',
-  ]);
+const withVariables = (variables: Record<string, string>) =>
+  readConfig({ env: memoryEnv(), variables });
+
+test.each([
+  ['MEMSTORE_BYTS', 'MEMSTORE_BYTES'],
+  ['memstore_bytes', 'MEMSTORE_BYTES'],
+  ['HISTORY_RETENTION', 'HISTORY_RETENTION_MS'],
+  ['HISTORY_RETENTION_DAYS', 'HISTORY_RETENTION_MS'],
+  ['HISTORY_BYTES', 'HISTORY_BYTES_MAX'],
+  ['BINLOG_TTL', 'BINLOG_TTL_SECONDS'],
+  ['BLOCK_CACHE_SIZE', 'BLOCK_CACHE_BYTES'],
+])('CELLAR_%s is refused, unless it is empty or CELLAR_%s is set', async (name, meant) => {
+  await expect(withVariables({ [`CELLAR_${name}`]: '7' })).rejects.toThrow(
+    `unknown setting CELLAR_${name} in the environment; did you mean CELLAR_${meant}?`,
+  );
+  await withVariables({ [`CELLAR_${name}`]: '' });
+  await withVariables({ [`CELLAR_${name}`]: '7', [`CELLAR_${meant}`]: '100000000' });
+});
+
+test("Cellar's other variables, and those of Kubernetes' services, are no settings", async () => {
+  const own = `DATA LOG_LEVEL HISTORY USER TOKEN TIMEOUT TLS_CA TLS_CERT TLS_KEY TLS_PASSPHRASE BIN
+    KIT CHECKED SEED TEST_PORT HOST_PORT REST_HOST`.split(/\s+/);
+  const variables = Object.fromEntries(own.map((name) => [`CELLAR_${name}`, '1']));
+  for (const service of ['CELLAR', 'CELLAR_REST', 'CELLAR_THRIFT', 'CELLAR_TEST']) {
+    for (const name of ['PORT', 'PORT_16020_TCP'])
+      variables[`${service}_${name}`] = 'tcp://10.0.0.1:16020';
+    for (const name of ['SERVICE_HOST', 'SERVICE_PORT', 'SERVICE_PORT_RPC', 'PORT_16020_TCP_ADDR'])
+      variables[`${service}_${name}`] = '1';
+  }
+  expect(await withVariables({ ...variables, MEMSTORE_BYTS: '1' })).toEqual(
+    await withVariables({}),
+  );
+});
+
+test('true and false may be written in any case', async () => {
+  const { options, knobs } = await withVariables({
+    CELLAR_AUTO_COMPACT: 'False',
+    CELLAR_BLOCKING_READS: 'TRUE',
+    CELLAR_ENABLE_FEATURE_BINLOG: 'TRUE',
+  });
+  expect(options).toEqual({ autoCompact: false, blockingReads: true });
+  expect(knobs.oracle).toEqual({ enable_feature_binlog: true });
 });
