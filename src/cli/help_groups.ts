@@ -9,7 +9,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   'Rows:': 'put incr append get scan count delete explain shell',
   'Files in and out:': 'load export import bulkload',
   'To and from a cluster:': 'push pull',
-  'Backups and history:': 'backup restore snapshot fork at diff changes',
+  'Backups and history:': 'backup restore snapshot unpin fork at diff changes',
   'Regions and store files:': 'flush compact maintain vacuum split merge normalize hfile',
   'Checks and statistics:': 'verify check stats bench wal unlock',
   'Transactions:': 'txn tso',

@@ -55,7 +55,7 @@ import { addUnlockCommand } from './commands/unlock.ts';
 import { addVerifyCommand } from './commands/verify.ts';
 import { VERSION } from '../io/index.ts';
 import { addMaintainCommand } from './commands/space/maintain.ts';
-import { addVacuumCommand } from './commands/space/vacuum.ts';
+import { addVacuumCommands } from './commands/space/vacuum.ts';
 import { addWalCommands } from './commands/wal.ts';
 
 const PROGRAM_HELP = `
@@ -184,7 +184,7 @@ function addCommands(program: Command, context: CliContext): void {
   addDiffCommand(program, context);
   addFilesCommands(program, context);
   addMaintainCommand(program, context);
-  addVacuumCommand(program, context);
+  addVacuumCommands(program, context);
   addRegionCommands(program, context);
   addSnapshotCommands(program, context);
   addStatsCommand(program, context);

@@ -36,9 +36,10 @@ test('the command on a folder', async () => {
 });
 
 test.each([
-  ['snapshot', 'cellar snapshot delete friday'],
-  ['pin', 'db.releasePin("friday")'],
-])('the status is 1 while a %s keeps the data, but not for a backup', async (kind, remedy) => {
+  ['snapshot', 'snapshot delete'],
+  ['pin', 'unpin'],
+])('the status is 1 while a %s keeps the data, but not for a backup', async (kind, command) => {
+  const remedy = `${command} friday --data ${root}/${kind}`;
   await using db = await openEmbedded(`${root}/${kind}`);
   await serverWithTable({ connection: db, port: 0 });
   await db.table('t').put('r', { 'f:q': 'SECRET' });
@@ -48,7 +49,8 @@ test.each([
   const vacuum = (flags = '') => cellar(`vacuum t --data ${root}/${kind}${flags}`);
   expect(await vacuum()).toMatchObject({ status: 1, text: expect.stringContaining(remedy) });
   expect(await vacuum(' --dry-run')).toMatchObject({ status: 0 });
-  await (kind === 'pin' ? db.releasePin('friday') : db.admin.deleteSnapshot('friday'));
+  expect(await cellar(remedy)).toMatchObject({ status: 0 });
+  expect(await cellar(remedy)).toMatchObject({ status: 1 });
   await using _unnamed = await db.snapshot();
   await db.table('t').delete('r');
   expect(await vacuum()).toMatchObject({ status: 0, text: expect.stringContaining('backup (') });

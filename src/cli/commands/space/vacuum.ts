@@ -1,4 +1,4 @@
-/** `cellar vacuum`: removes a table's deleted data and its history from the disk. */
+/** `cellar vacuum` removes a table's deleted data and its history; `cellar unpin` releases a pin on them. */
 import type { Command } from 'commander';
 import type { VacuumPlan } from '../../../core/engine/index.ts';
 import type { VacuumHolder, VacuumResult } from '../../../base/model/index.ts';
@@ -16,8 +16,8 @@ the manifest. TABLE can then no longer be read as of an earlier time. What a pin
 chain or feed needs is kept, and listed. The status is 1 if a snapshot or a named pin keeps data.
 TABLE may also be a table that was just dropped.`;
 
-/** Adds the command to the program. */
-export function addVacuumCommand(program: Command, context: CliContext): void {
+/** Adds the commands to the program. */
+export function addVacuumCommands(program: Command, context: CliContext): void {
   targetCommand(program, 'vacuum <TABLE>', writerUnless('dryRun'))
     .description("remove a table's deleted data and its history from the disk")
     .option('--dry-run', 'print what would be removed and what would keep it, and change nothing')
@@ -31,17 +31,26 @@ export function addVacuumCommand(program: Command, context: CliContext): void {
         printer.either({ ...result }, vacuumText(result));
         // The other holders are the user's choice, or end by themselves.
         const pins = new Set((await cellar.listPins()).map(({ name }) => name));
+        const place =
+          flags.server === undefined
+            ? `--data ${shellWord(context.dataFolder(flags))}`
+            : `--server ${shellWord(flags.server)}`;
         for (const { kind, name } of result.holders) {
           if (kind !== 'snapshot' && !(kind === 'pin' && pins.has(name))) continue;
-          const remedy =
-            kind === 'pin'
-              ? `call db.releasePin(${JSON.stringify(name)})`
-              : `run cellar snapshot delete ${shellWord(name)}`;
+          const remedy = `run cellar ${kind === 'pin' ? 'unpin' : 'snapshot delete'} ${shellWord(name)} ${place}`;
           context.warn(`${kind} ${name} may still hold deleted data: ${remedy}, and vacuum again`);
           context.exitStatus = EXIT_FAILED;
         }
       });
     });
+  targetCommand(program, 'unpin <NAME>', 'writer')
+    .description('release a named pin')
+    .action((name: string, _: unknown, command: Command) =>
+      withStore(context, command.optsWithGlobals<TargetOptions>(), async (store, printer) => {
+        await requireCellar(store, 'unpin', 'use cellar snapshot delete').releasePin(name);
+        printer.either({ released: true, pin: name }, `Released pin ${name}`);
+      }),
+    );
 }
 
 async function dryRun(context: CliContext, flags: TargetOptions, table: string): Promise<void> {

@@ -60,7 +60,8 @@ export async function findHolders(
 
 function findReaders({ pins }: HolderDependencies, facts: VacuumFacts): VacuumHolder[] {
   return pins.olderThan(facts.horizon).map(({ tso, owner, name, isPin }) => {
-    const remedy = isPin ? 'release it' : 'let it end';
+    const release = name === undefined ? 'release it' : 'release it with cellar unpin';
+    const remedy = isPin ? release : 'let it end';
     const detail = `keeps the history since TSO ${tso}: ${remedy}, then vacuum again`;
     return holder(isPin ? 'pin' : 'reader', name ?? owner, detail);
   });

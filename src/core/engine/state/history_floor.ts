@@ -109,8 +109,9 @@ export class HistoryFloor {
   checkNotPinned(table: { name: string; createdTso: bigint }, cause?: unknown): void {
     const pin = this.#pins.findPinFrom(table.createdTso);
     if (pin === null) return;
+    const remedy = pin.name === undefined ? '' : '. Release the pin with cellar unpin';
     throw new DoNotRetryIOException(
-      `Table ${table.name} stays as it is: its history would be lost, and ${pin.owner} pins it at TSO ${tsoText(pin.tso)}`,
+      `Table ${table.name} stays as it is: its history would be lost, and ${pin.owner} pins it at TSO ${tsoText(pin.tso)}${remedy}`,
       cause === undefined ? {} : { cause },
     );
   }

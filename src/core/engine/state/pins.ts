@@ -148,7 +148,7 @@ export class Pins {
    * Returns a snapshot or manifest hold at or after `tso`, or null. Scans and transactions do not
    * count.
    */
-  findPinFrom(tso: bigint): OldestNeed | null {
+  findPinFrom(tso: bigint): HistoryNeed | null {
     for (const need of this.#needs()) if (need.isPin && need.tso >= tso) return need;
     return null;
   }
