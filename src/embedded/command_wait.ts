@@ -7,7 +7,7 @@ import { HeldInRoleException, isMarked, pause, setMark } from '../io/index.ts';
 const POLL_MS = 50;
 /** A job undoes its work and closes the store before it gives way. */
 const JOB_WAIT_MS = 60_000;
-/** Most reads end within this time. A scan cannot begin again, and may feed this very program. */
+/** Most reads end within this time. One that is going to give way shows progress, as a job does. */
 const READER_WAIT_MS = 3_000;
 
 interface Waiter {

@@ -3,7 +3,7 @@ import type { Command, OptionValues } from 'commander';
 
 /**
  * - A `job` reads or copies, and can begin again. It gives the folder up to a writer.
- * - A `reader` prints as it goes, or ends at once.
+ * - A `reader` prints as it goes, or ends at once. It fails rather than keep a program waiting.
  * - A `writing-reader` is a form of a reader that may write. A job gives way to it, as to a writer.
  *   Otherwise it is a reader: programs and jobs wait for it, and a program refuses only its writes.
  * - A `writer` needs the folder for itself, so it fails beside a program that uses `open`.

@@ -4,8 +4,9 @@
  * A long command that reads or copies, such as a backup, is a *job* (command_roles.ts). If a
  * program or a command that writes needs the folder, the job stops, releases the folder and
  * restarts. It also restarts if the process through which it works releases the folder. A job waits
- * for another job.
+ * for another job. A command that prints as it reads cannot restart, so it fails if it gives way.
  */
+import { once } from 'node:events';
 import { ConnectionException } from '../../client/index.ts';
 import { openAfterCommands } from '../../embedded/index.ts';
 import { FolderLockedException, RealFs, toError } from '../../io/index.ts';
@@ -30,6 +31,8 @@ const JOB_PATIENCE_MS = 120_000;
 const WRITER_PATIENCE_MS = 3_600_000;
 /** How long a holder that has failed a call may take to show that it is closing. */
 const LEAVE_MS = 6_000;
+/** How long a read may keep a program waiting. Most end within this time, and then do not fail. */
+const READ_GRACE_MS = 2_000;
 const WATCH_MS = 100;
 export const POLL_MS = 50;
 /**
@@ -58,6 +61,11 @@ export class FolderUse {
   readonly #ended = new AbortController();
   /** Aborted when a writer needs the folder, or when its holder has gone. */
   readonly ended: AbortSignal = this.#ended.signal;
+  /**
+   * Set for a read that will end by itself. It gives way only after READ_GRACE_MS, and not to a
+   * command, which it may be feeding: `scan | load` would load a part and succeed.
+   */
+  isFiniteRead = false;
   #isClosed = false;
   #wake: (() => void) | null = null;
   #watching: Promise<void> = Promise.resolve();
@@ -70,13 +78,18 @@ export class FolderUse {
    * another process waits, it leaves a marker file to show that the job makes progress.
    */
   hold(env: Env, folder: string): void {
+    let unaskedAtMs = env.clock.monotonicMs();
     const look = async (): Promise<FolderLost | null> => {
-      const isNeeded = await isMarked(folder, 'program');
+      const isAsked = await isMarked(folder, 'program');
+      const isForCommand = isAsked && (await isMarkOfCommand(folder, 'program'));
+      const nowMs = env.clock.monotonicMs();
+      if (!isAsked || isForCommand) unaskedAtMs = nowMs;
+      const isNeeded = this.isFiniteRead ? nowMs - unaskedAtMs >= READ_GRACE_MS : isAsked;
       if (isNeeded || (this.#hasAdvanced && (await isMarked(folder, 'command'))))
         await setMark(folder, 'progress');
       this.#hasAdvanced = false;
       if (!isNeeded) return null;
-      return (await isMarkOfCommand(folder, 'program'))
+      return isForCommand
         ? new FolderYielded(`a command that writes needed ${folder}`)
         : new FolderLost(`a program needed ${folder}`);
     };
@@ -85,6 +98,20 @@ export class FolderUse {
     this.#watching = this.#watch(env, look).then(
       async () => void (await clearMark(folder, 'progress')),
     );
+  }
+
+  /**
+   * Returns the result of `read` on a folder that this command holds. Throws ConnectionException
+   * when it gives way, even while `read` waits for its output to be taken.
+   */
+  holdToRead<T>(env: Env, folder: string, read: () => Promise<T>): Promise<T> {
+    this.isFiniteRead = true;
+    this.hold(env, folder);
+    const needed = once(this.ended, 'abort').then(() => {
+      const { message } = toError(this.ended.reason);
+      throw new ConnectionException(`the output was cut short, because ${message}: read again`);
+    });
+    return Promise.race([read(), needed]);
   }
 
   /** Watches a folder that another process holds. */

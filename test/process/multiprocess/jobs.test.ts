@@ -246,7 +246,7 @@ describe('a follower that holds the folder ends', () => {
     child.stdout.pause();
     await write(`${cwd}/db`);
     child.stdout.resume();
-    const stderr = expect.stringMatching(/stopped following, because a (program|command) .*needed/);
+    const stderr = expect.stringMatching(/was cut short, because a (program|command) .*needed/);
     expect(await ended).toMatchObject({ status: 1, stderr });
   });
 });
@@ -404,14 +404,44 @@ describe.skipIf(process.platform === 'win32')('a job waits', () => {
   });
 });
 
-test('a scan cannot begin again, so a program waits briefly and then names it', async () => {
-  const cwd = await stoppedStore();
-  const { child, ended } = startCommand(cwd, 'scan t --data db');
-  child.stdout.pause();
-  await whenHeldBy(`${cwd}/db`, child.pid);
-  await expect(open(`${cwd}/db`)).rejects.toThrow(
-    RegExp(`process ${child.pid} .* a cellar command`),
-  );
-  child.stdout.resume();
-  expect((await ended).stdout).toContain(`${ROWS} row`);
+describe('a read that holds the folder, and whose output nobody takes,', () => {
+  async function block(line: string) {
+    const cwd = await stoppedStore();
+    const command = startCommand(cwd, `${line} --data db`);
+    await once(command.child.stdout, 'data');
+    command.child.stdout.pause();
+    return { cwd, ...command };
+  }
+
+  test.each([
+    ['scan t', open],
+    ['scan t --format jsonl', openShared],
+  ])('gives way to a program, and says so: %s', async (line, start) => {
+    const { cwd, child, ended } = await block(line);
+    await using db = await start(`${cwd}/db`);
+    expect(await db.table('t').count()).toBe(ROWS);
+    child.stdout.resume();
+    const { status, stdout, stderr } = await ended;
+    expect([status, stdout.includes('row(s)')]).toEqual([1, false]);
+    expect(stderr).toMatch(
+      /^ConnectionException: the output was cut short, because a program.*\n$/,
+    );
+  });
+
+  test('is whole if it ends soon after a program has asked', async () => {
+    const { cwd, child, ended } = await block('scan t --limit 30');
+    const opening = open(`${cwd}/db`);
+    await vi.waitUntil(() => isMarked(`${cwd}/db`, 'program'), PATIENT);
+    child.stdout.resume();
+    await (await opening).close();
+    expect(await ended).toMatchObject(DONE);
+  });
+
+  test('does not give way to a command, which it may be feeding', async () => {
+    const { cwd, child, ended } = await block('scan t');
+    const { stderr } = await runCommand(cwd, 'put t a f:a 1 --data db');
+    expect(stderr).toMatch(RegExp(`process ${child.pid} .* a cellar command`));
+    child.stdout.resume();
+    expect((await ended).stdout).toContain(`${ROWS} row`);
+  });
 });
