@@ -177,6 +177,18 @@ test('a view reads only the blocks of its rows, and of its columns in a wide row
   expect(reads).toBeLessThan(25);
 });
 
+test("a file outside a read's time range still drops the version that it replaced", async () => {
+  const site = await begin();
+  await site.db.table('t').put('a', { 'f:q': 'later' }, { ts: 9 });
+  await site.db.admin.flush('t');
+  await site.db.admin.compact('t', { major: true });
+  await increment(site);
+  await using view = await openReadOnly(site.env, TO);
+  const timeRange = { max: 6 };
+  expect(await view.table('t').get('a', { timeRange })).toBeNull();
+  expect(await view.table('t').count({ timeRange })).toBe(0);
+});
+
 test('commands on a view see the drops, and none copies or changes its files', async () => {
   const cli = new CliHarness();
   const run = (line: string) => cli.run(words(line));
