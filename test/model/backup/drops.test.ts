@@ -229,44 +229,40 @@ async function judge(site: Site, wanted: ReadonlyMap<bigint, readonly string[]>)
   }
 }
 
-describe(
-  'a restore and a view have exactly the cells that the store had',
-  { timeout: 120_000 },
-  () => {
-    test.each(seeds(10))('by hand, across crashes and after a merge, seed %i', async (seed) => {
-      const { site, run, note, wanted } = await begin(seed, null);
-      const ids: string[] = [];
-      for (let round = 0; round < 5; round++) {
-        const { id, toTso } = await site.db.backups.create(TO, { incremental: round > 0 });
-        ids.push(id);
-        await note(toTso);
-        if (round === 4) break;
-        await run(32);
-        if (round !== 1) continue;
-        // SKIP_WAL commits would not survive.
-        await site.db.admin.flush('t');
-        await site.machine.crash();
-        await site.open(null);
-      }
-      await judge(site, wanted);
-      await mergeBackups(site.env, TO, ids.slice(seed % 2));
-      await judge(site, new Map([...wanted].slice(-3)));
-    });
+describe('a restore has exactly the cells that the store had', { timeout: 120_000 }, () => {
+  test.each(seeds(10))('by hand, across crashes and after a merge, seed %i', async (seed) => {
+    const { site, run, note, wanted } = await begin(seed, null);
+    const ids: string[] = [];
+    for (let round = 0; round < 5; round++) {
+      const { id, toTso } = await site.db.backups.create(TO, { incremental: round > 0 });
+      ids.push(id);
+      await note(toTso);
+      if (round === 4) break;
+      await run(32);
+      if (round !== 1) continue;
+      // SKIP_WAL commits would not survive.
+      await site.db.admin.flush('t');
+      await site.machine.crash();
+      await site.open(null);
+    }
+    await judge(site, wanted);
+    await mergeBackups(site.env, TO, ids.slice(seed % 2));
+    await judge(site, new Map([...wanted].slice(-3)));
+  });
 
-    test.each(seeds(10))('from a schedule, whose store is restored too, seed %i', async (seed) => {
-      const backup = { restoreIfMissing: true };
-      const { site, run, wanted } = await begin(seed, backup);
+  test.each(seeds(10))('from a schedule, whose store is restored too, seed %i', async (seed) => {
+    const backup = { restoreIfMissing: true };
+    const { site, run, wanted } = await begin(seed, backup);
+    await site.db.backups.sync();
+    for (let round = 0; round < 4; round++) {
+      await run(32);
       await site.db.backups.sync();
-      for (let round = 0; round < 4; round++) {
-        await run(32);
-        await site.db.backups.sync();
-        if (round % 2 === 1) continue;
-        await site.db.close();
-        await site.fs.remove('/data');
-        await site.open(backup);
-      }
-      expect(await site.kinds()).toMatch(/^fi+$/);
-      await judge(site, wanted);
-    });
-  },
-);
+      if (round % 2 === 1) continue;
+      await site.db.close();
+      await site.fs.remove('/data');
+      await site.open(backup);
+    }
+    expect(await site.kinds()).toMatch(/^fi+$/);
+    await judge(site, wanted);
+  });
+});

@@ -189,7 +189,7 @@ export const MUTANTS = [
     promise: 'A restore gives',
     name: 'a restore keeps what compactions dropped',
     file: 'src/tools/backup/restore/restore_run.ts',
-    from: 'await repeatDrops(this.#builder, this.#drops, this.#parallel);',
+    from: 'await repeatDrops(this.#builder, this.#drops, this.#parallel, this.#choice.leaveDrops);',
     to: '',
   },
   {
