@@ -10,6 +10,8 @@
 import { KeptKey, NEWEST, compareBytes, compareRanges } from '../../base/cell/index.ts';
 import { greater, highOf, isLess, joinHalves, lesser, lowOf } from '../../base/cell/index.ts';
 import type { CellView } from '../../base/cell/index.ts';
+import { TIMESTAMP_SIZE, TYPE_PUT, u32 } from '../../base/cell/index.ts';
+import { CellCopy } from './drop_tag.ts';
 import type { RowRange } from '../hfile/index.ts';
 import type { Memstore } from './memstore/index.ts';
 import { CompactionMatcher } from './scan/compaction_matcher.ts';
@@ -109,7 +111,13 @@ interface Span {
 export class RuleMatcher {
   readonly keepsPlainRows: boolean;
   readonly #rules: readonly { readonly rule: DropRule; readonly matcher: CompactionMatcher }[];
-  readonly #row = new KeptKey();
+  readonly #keepsPutsFromMs: number;
+  /** The first key of the current column. */
+  readonly #column = new KeptKey();
+  #hasFamilyMarker = false;
+  /** The column's first cell, while it is kept without asking the matchers. */
+  #unjudged: CellView | null = null;
+  readonly #copy = new CellCopy();
   /** The rows at which a rule's region begins or ends, in order, each with the spans after it. */
   readonly #borders: { readonly row: Uint8Array; spans?: readonly Span[] }[];
   /** The number of borders up to the current row. */
@@ -121,22 +129,45 @@ export class RuleMatcher {
   constructor(rules: readonly DropRule[]) {
     this.#rules = rules.map((rule) => ({ rule, matcher: matcherOf(rule) }));
     this.keepsPlainRows = this.#rules.every(({ matcher }) => matcher.keepsPlainRows);
+    this.#keepsPutsFromMs = this.#rules.reduce(
+      (ms, one) => Math.max(ms, one.matcher.keepsPutsFromMs),
+      0,
+    );
     const borders = rules.flatMap(({ fromRow, toRow }) => [fromRow, toRow]);
     this.#borders = borders.sort(compareBytes).map((row) => ({ row }));
   }
 
   /** Lets the next cell begin any row, also an earlier one. */
   restart(): void {
-    this.#row.clear();
+    this.#column.clear();
     for (const { matcher } of this.#rules) matcher.restart();
   }
 
   startsRow(cell: CellView): boolean {
-    return !this.#row.hasRowOf(cell);
+    return !this.#column.hasRowOf(cell);
   }
 
   keeps(cell: CellView): boolean {
-    if (this.startsRow(cell)) this.#enterRow(cell);
+    const startsRow = this.startsRow(cell);
+    if (startsRow) this.#enterRow(cell);
+    const startsColumn = startsRow || !this.#column.hasQualifierOf(cell);
+    if (!startsColumn && this.#unjudged !== null) this.#judge(this.#unjudged);
+    this.#unjudged = null;
+    const { block, timestampAt } = cell;
+    const isPut = block[timestampAt + TIMESTAMP_SIZE] === TYPE_PUT;
+    this.#hasFamilyMarker ||= !isPut && cell.qualifierLength === 0;
+    if (!startsColumn) return this.#judge(cell);
+    this.#column.set(cell);
+    // Most columns have one put, which every rule keeps. So the time does not grow with the rules.
+    const ms = u32(block, timestampAt) * 2 ** 32 + u32(block, timestampAt + 4);
+    const isPlain = isPut && cell.tagsLength === 0 && ms >= this.#keepsPutsFromMs;
+    if (!isPlain || this.#hasFamilyMarker) return this.#judge(cell);
+    this.#copy.set(cell, 0);
+    this.#unjudged = this.#copy;
+    return true;
+  }
+
+  #judge(cell: CellView): boolean {
     const spans = this.#spans;
     let after = 0;
     for (let end = spans.length; after < end;) {
@@ -151,7 +182,7 @@ export class RuleMatcher {
   }
 
   #enterRow(cell: CellView): void {
-    this.#row.set(cell);
+    this.#hasFamilyMarker = false;
     const { block, rowAt, rowLength } = cell;
     const isPassed = ({ row }: { row: Uint8Array }): boolean =>
       compareRanges(block, rowAt, rowLength, row, 0, row.length) >= 0;

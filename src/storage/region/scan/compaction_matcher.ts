@@ -114,6 +114,11 @@ export class CompactionMatcher {
     return this.#newVersions === null && !this.#isExpired(earliestPutHigh, earliestPutLow);
   }
 
+  /** The timestamp from which a put without tags is kept, if no cell before it in its row hides it. */
+  get keepsPutsFromMs(): number {
+    return this.#newVersions === null ? this.#oldestHigh * TWO_TO_32 + this.#oldestLow : Infinity;
+  }
+
   /** Returns whether `keeps` has not seen the cell's row. Only with `keepsPlainRows`. */
   startsRow(cell: CellView): boolean {
     return !this.#column.hasRowOf(cell);

@@ -39,6 +39,19 @@ test('a row that is written again with its old timestamp comes back, also a back
   expect((await planRestore(site.env, TO, null, {})).tables).toEqual(['t']);
 });
 
+test('a view that seeks a column of a wide row applies the purged marker of its family', async () => {
+  const site = await begin();
+  const values = Object.fromEntries(Array.from({ length: 50 }, (_, i) => [`f:q${i}`, 'old']));
+  await site.db.table('t').put('a', values, { ts: 5 });
+  await deleteAndPurge(site, 'a');
+  await increment(site);
+  await using view = await openReadOnly(site.env, TO);
+  for (const columns of [['f:q30'], ['f:q1', 'f:q49']]) {
+    expect(await view.table('t').get('a', { columns })).toBeNull();
+    expect(await view.table('t').scan({ columns }).toArray()).toEqual([]);
+  }
+});
+
 test('a chain that continues after its last backup was deleted has the purge', async () => {
   const site = await begin();
   await deleteAndPurge(site, 'a');
