@@ -25,4 +25,6 @@ export { RecordPresence } from './record_presence.ts';
 export * from './tool_table.ts';
 export * from './typed_table.ts';
 export * from './value_filters.ts';
+export * from './value_text.ts';
 export * from './watch_rows.ts';
+export * from './where_text.ts';

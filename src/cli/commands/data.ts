@@ -21,7 +21,7 @@ import {
   type ScanFlags,
 } from '../options/read_options.ts';
 import { WHERE_HELP, whereOption } from '../options/where.ts';
-import { TableTypes, type RowWords } from '../targets/table_types.ts';
+import { TableTypes } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
 import { resultsOf, type Task } from '../../tools/tasks/index.ts';
 import { addTargetOptions, targetCommand, withStore } from '../targets/target.ts';
@@ -96,7 +96,7 @@ function addPut(program: Command, context: CliContext): void {
         const flags = command.optsWithGlobals<WriteFlags>();
         const pairs = pairsOf([column, value, ...more]);
         await withStore(context, flags, async (store, printer) => {
-          const types = await TableTypes.read(context, store, table, { row });
+          const types = await TableTypes.read(context, store, table);
           const key = types.row(row);
           const cells = pairs.map((pair) => types.cell(key, ...pair));
           const { check } = types;
@@ -135,7 +135,7 @@ function addIncrement(program: Command, context: CliContext): void {
         requireText(word);
         const step = parseInteger(amount ?? '1');
         await withStore(context, flags, async (store, printer) => {
-          const types = await TableTypes.read(context, store, table, { row });
+          const types = await TableTypes.read(context, store, table);
           const key = types.row(row);
           const column = types.column(word);
           const amounts = { [column]: step };
@@ -167,7 +167,7 @@ function addAppend(program: Command, context: CliContext): void {
         const flags = command.optsWithGlobals<WriteFlags>();
         requireText(word);
         await withStore(context, flags, async (store, printer) => {
-          const types = await TableTypes.read(context, store, table, { row });
+          const types = await TableTypes.read(context, store, table);
           const key = types.row(row);
           const column = types.column(word);
           const values = { [column]: fromStringBinary(text) };
@@ -195,7 +195,7 @@ function addGet(program: Command, context: CliContext): void {
     .addHelpText('after', BYTES_HELP)
     .action(async (table: string, row: string, columns: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<ReadFlags & OutputFlags & TargetOptions>();
-      await printRead(context, { ...flags, columns, row }, { table, read: 'get' }, (types) => ({
+      await printRead(context, { ...flags, columns }, { table, read: 'get' }, (types) => ({
         task: 'read',
         table,
         get: types.row(row),
@@ -207,7 +207,7 @@ function addGet(program: Command, context: CliContext): void {
 /** Reads from a folder, or from the server that has it open, and prints results as they come. */
 async function printRead(
   context: CliContext,
-  flags: ScanFlags & OutputFlags & TargetOptions & RowWords,
+  flags: ScanFlags & OutputFlags & TargetOptions,
   { table, read }: { readonly table: string; readonly read: 'get' | 'scan' },
   buildTask: (types: TableTypes) => ReadTask,
 ): Promise<void> {
@@ -217,7 +217,7 @@ async function printRead(
   results.begin();
   const shown = { isRead: true };
   const prepare = async (target: Target): Promise<ReadTask> => {
-    const types = await TableTypes.read(context, target, table, flags);
+    const types = await TableTypes.read(context, target, table);
     const { typed = false } = flags;
     style.useTypes(typed ? types.require('--typed') : types.saved, flags.format, typed);
     style.expiry = types.expiry;
@@ -288,7 +288,7 @@ function addCount(program: Command, context: CliContext): void {
       const flags = command.optsWithGlobals<IndexFlags>();
       if (flags.index !== undefined) return countIndexed(context, flags, table);
       const task = async (target: Target): Promise<ReadTask> => {
-        const types = await TableTypes.read(context, target, table, flags);
+        const types = await TableTypes.read(context, target, table);
         return {
           task: 'read',
           table,
@@ -317,7 +317,7 @@ function addDelete(program: Command, context: CliContext): void {
     .action(async (table: string, row: string, columns: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<WriteFlags & { oneVersion?: boolean }>();
       await withStore(context, flags, async (store, printer) => {
-        const types = await TableTypes.read(context, store, table, { row });
+        const types = await TableTypes.read(context, store, table);
         const named = columns.map(types.column);
         const spec = deleteSpecOf(flags, named);
         const key = types.row(row);

@@ -54,7 +54,7 @@ export function addExplainCommand(program: Command, context: CliContext): void {
       ) => {
         const flags = command.optsWithGlobals<ExplainFlags>();
         const task = async (source: Target): Promise<Extract<Task, { task: 'explain' }>> => {
-          const types = await TableTypes.read(context, source, table, { ...flags, row });
+          const types = await TableTypes.read(context, source, table);
           return { task: 'explain', table, target: targetOf(row, columns, flags, types) };
         };
         const explanation = await runOrAsk(context, flags, task, 'Explaining');

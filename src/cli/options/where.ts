@@ -1,38 +1,11 @@
-/** `--where` of `scan` and `count`: conditions on values, by the types that the table has saved. */
+/** `--where` of `scan` and `count`. */
 import { Option } from 'commander';
-import { fromStringBinary } from '../../base/cell/index.ts';
-import { singleColumnValueExcludeFilter } from '../../base/filter/index.ts';
-import { ANY_VALUE, NO_VALUE, hasSeveralProperties, passesIfAbsent } from '../../records/index.ts';
-import { prefixRanges, rangeFilter, withFilters } from '../../records/index.ts';
-import {
-  canonicalName,
-  closest,
-  codecs,
-  encodeShown,
-  familyOfName,
-  fieldTypeIn,
-  isOrder,
-  normalizeRead,
-  rangesOf,
-  shownTypeOf,
-  splitColumn,
-  splitParts,
-  typeOfColumn,
-} from '../../base/model/index.ts';
-import type { ByteRanges, FieldType, Relation } from '../../base/model/index.ts';
-import type { SavedTypes, ScanOptions } from '../../base/model/index.ts';
-import { parseExactJson } from '../../base/text/index.ts';
-import { selects } from '../../base/mutation/index.ts';
-import { UsageError } from '../runtime/context.ts';
-import { parseColumn } from './arguments.ts';
 
 export const WHERE_HELP = `
 Each --where is one condition on a field of a typed table, or on family:qualifier, and all must hold:
   'temp > -5'   'owner = ada'   'owner in [ada, bo]'   'owner ^= ad' (a prefix)   temp   '!temp'
 The operators are = != < <= > >=. A name alone asks for a value, and with ! for none. Write a text as
 a JSON string if it is empty, or has a quote or one of <>=.`;
-
-const CONDITION = /^\s*(!?)\s*(.+?)\s*(?:(<=|>=|!=|\^=|==?|<|>|\sin\s(?=\s*\[))\s*(.*?)\s*)?$/s;
 
 export interface WhereFlags {
   readonly where?: readonly string[];
@@ -42,107 +15,3 @@ export const whereOption = (): Option =>
   new Option('--where <CONDITION>', "only rows whose value passes, as in 'temp > -5'; repeatable")
     .argParser((text: string, earlier: readonly string[] = []) => [...earlier, text])
     .conflicts(['raw', 'batch']);
-
-/** Returns the scan with the conditions as filters. Throws UsageError and IllegalArgumentException. */
-export function withConditions(
-  scan: ScanOptions,
-  conditions: readonly string[],
-  saved: SavedTypes,
-): ScanOptions {
-  const tests = conditions.map((text) => {
-    try {
-      return parseCondition(text, saved);
-    } catch (cause) {
-      throw new UsageError(`--where '${text}': ${(cause as Error).message}`, { cause });
-    }
-  });
-  const filters = tests.map(({ name, column, ranges }) =>
-    rangeFilter(column, ranges, passesIfAbsent(ranges, saved.defaults.get(name) ?? null)),
-  );
-  // A filter sees only the columns that are read, so those beyond --columns are read and left out.
-  const { families } = normalizeRead({ columns: scan.columns ?? [] });
-  const added = tests
-    .map((one) => one.column)
-    .filter((one) => !selects(families, splitColumn(one)));
-  for (const column of added)
-    filters.push(singleColumnValueExcludeFilter(column, 'GREATER_OR_EQUAL', ''));
-  const columns = added.length === 0 ? {} : { columns: [...scan.columns!, ...added] };
-  return withFilters({ ...scan, ...columns }, filters);
-}
-
-function parseCondition(
-  text: string,
-  saved: SavedTypes,
-): { name: string; column: readonly [string, Uint8Array]; ranges: ByteRanges } {
-  const [, not, given = '', operator, operand = ''] = CONDITION.exec(text) ?? [];
-  const name = findColumn(given, saved);
-  const { family, qualifier } = splitColumn(parseColumn(name));
-  const column = [family, qualifier] as const;
-  const type = fieldTypeIn(saved, name) ?? typeOfColumn(saved.columns, name);
-  if (type === undefined) throw new RangeError(`${name} has no type: set one with cellar types`);
-  if (operator === undefined) return { name, column, ranges: not === '' ? ANY_VALUE : NO_VALUE };
-  if (not !== '') throw new RangeError('! stands only before a name alone');
-  return { name, column, ranges: toRanges(type, operator.trim().replace('==', '='), operand) };
-}
-
-/** Returns those of the canonical names of columns that have this qualifier. */
-export const findQualified = (qualifier: string, columns: readonly string[]): string[] =>
-  columns.filter((one) => one === canonicalName(`${familyOfName(one)}:${qualifier}`));
-
-function findColumn(given: string, { fields, maps, columns }: SavedTypes): string {
-  if (given.includes(':')) {
-    const name = canonicalName(given);
-    // Any text may be a key of a map, so `m:k is null` would ask for a value of that key.
-    if (!/\s/.test(given) || fields.has(name) || columns.has(name)) return name;
-    throw new RangeError(`'${given}' has an unknown operator, or a space: write that as \\x20`);
-  }
-  if (maps.has(given)) throw new RangeError(`it is a map: name one key, as ${given}:KEY`);
-  const typed = [...new Set([...fields.keys(), ...columns.keys()])].filter((one) =>
-    one.includes(':'),
-  );
-  const found = findQualified(given, typed);
-  if (found.length === 1) return found[0]!;
-  if (found.length > 1) throw new RangeError(`${given} may be ${found.join(' or ')}`);
-  const hint = closest(
-    given,
-    typed.map((one) => one.slice(one.indexOf(':') + 1)),
-  );
-  throw new RangeError(
-    `the table has no field '${given}'${hint ? ` (did you mean ${hint}?)` : ''}`,
-  );
-}
-
-function toRanges(type: FieldType, operator: string, operand: string): ByteRanges {
-  const shown = shownTypeOf(type);
-  const isDocument = type === 'json' || type === 'msgpack';
-  if (isOrder(operator) && (isDocument || type === 'boolean' || type === 'custom'))
-    throw new RangeError(`${type} has no order`);
-  if (operator === '^=' && !['text', 'binary', 'hex'].includes(type))
-    throw new RangeError('only text and bytes have a prefix');
-  const values = isDocument
-    ? encodeDocuments(type, operator === 'in' ? operand : `[${operand}]`)
-    : wordsOf(operand, operator === 'in').map((word) =>
-        type === 'text' ? fromStringBinary(word) : encodeShown(word, shown),
-      );
-  if (operator === '^=') return prefixRanges(values[0]!);
-  const relation = operator === 'in' ? '=' : (operator as Relation);
-  return values.flatMap((value) => rangesOf(shown, relation, value));
-}
-
-/** `owner = ada and temp > 5` must not pass for a comparison with one text. */
-function wordsOf(operand: string, isList: boolean): string[] {
-  const unquoted = operand.replaceAll(/"(?:[^"\\]|\\.)*"/g, '');
-  if (operand !== '' && !/[<>=]|(?:^|[[,]\s*)'|\s(?:and|or|&&|\|\|)\s/i.test(unquoted)) {
-    if (!isList && !operand.includes('"')) return [operand];
-    const words = splitParts(isList ? operand : `[${operand}]`);
-    if (isList || words.length === 1) return words;
-  }
-  throw new RangeError('give each condition its own --where, and such a text as a JSON string');
-}
-
-function encodeDocuments(type: 'json' | 'msgpack', list: string): Uint8Array[] {
-  const documents = parseExactJson(list, 'refuse') as unknown[];
-  if (documents.some(hasSeveralProperties))
-    throw new RangeError('a filter cannot compare an object with several properties');
-  return documents.map((one) => codecs[type]().encode(one));
-}

@@ -8,17 +8,18 @@ import {
   sizedTypeIn,
   typeOfColumn,
 } from '../../base/model/index.ts';
-import { TypedText, codecs, hasCodecs, valueText } from '../../base/model/index.ts';
+import { asKeyBytes, hasCodecs, valueText } from '../../base/model/index.ts';
 import type {
   Cell,
   ColumnTypes,
   KeyText,
   Result,
   SavedTypes,
+  TypedText,
   TypedValue,
   ValueType,
 } from '../../base/model/index.ts';
-import type { ExpiryRule } from '../../records/index.ts';
+import { typedTextOf, type ExpiryRule } from '../../records/index.ts';
 import { JsonInteger, cellJson, twoColumns, type Printer } from '../runtime/output.ts';
 
 export const FORMATS = ['cells', 'table', 'csv', 'jsonl', 'value'] as const;
@@ -65,7 +66,7 @@ export class CellStyle {
 
   /** Returns the text of a row key: its parts, or else `plain`, which is the text of its bytes. */
   row(bytes: Uint8Array, plain: string = this.key(bytes)): string {
-    return this.#key?.showOr(bytes, plain) ?? plain;
+    return this.#key === null ? plain : (this.#key.show(bytes) ?? asKeyBytes(plain));
   }
 
   /** Returns the names in `types` that no cell has had so far. */
@@ -119,19 +120,6 @@ export class CellStyle {
       cell.type === 'Put' ? `value=${value ?? this.value(cell)}` : `type=${cell.type}`;
     return `timestamp=${this.#printer.time(cell.ts)}, ${content}`;
   }
-}
-
-/** Returns the text of a table's values. MessagePack is shown as JSON where that loses nothing. */
-export function typedTextOf(saved: SavedTypes): TypedText {
-  const packed = codecs.msgpack();
-  return new TypedText(saved, (bytes) => {
-    try {
-      const json = JSON.stringify(packed.decode(bytes));
-      return Buffer.compare(packed.encode(JSON.parse(json)), bytes) === 0 ? json : null;
-    } catch {
-      return null;
-    }
-  });
 }
 
 export interface CellPrinter {

@@ -4,7 +4,8 @@ import type { Cell, SavedTypes, ShownValue, TypedText } from '../../base/model/i
 import type { Difference, TableDifference } from '../../tools/export/index.ts';
 import { cellJson, escapeControls, escapeJsonControls, toJson } from '../runtime/output.ts';
 import type { Printer } from '../runtime/output.ts';
-import { CellStyle, typedTextOf } from './cell_output.ts';
+import { typedTextOf } from '../../records/index.ts';
+import { CellStyle } from './cell_output.ts';
 
 interface Types {
   readonly saved: SavedTypes;

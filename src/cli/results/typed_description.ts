@@ -10,7 +10,7 @@ import {
   recordFamiliesOf,
 } from '../../base/model/index.ts';
 import type { SavedIndex, TableDescription } from '../../base/model/index.ts';
-import { typedTextOf } from './cell_output.ts';
+import { typedTextOf } from '../../records/index.ts';
 
 interface ShownIndex {
   readonly name: string;

@@ -26,7 +26,7 @@ export async function readBounds(
   const bounds: Bounds<Uint8Array> = {};
   const names = tables ?? (await listExported(target));
   for (const table of names) {
-    const types = await TableTypes.read(context, target, table, flags);
+    const types = await TableTypes.read(context, target, table);
     for (const role of roles) {
       const bytes = types.row(flags[role]!, role, {});
       if (compareBytes((bounds[role] ??= bytes), bytes) === 0) continue;

@@ -3,15 +3,13 @@ import type { CopiedIndexes, ExpiryRule } from '../../records/index.ts';
 import { fromStringBinary } from '../../base/cell/index.ts';
 import type { RemoteConnection } from '../../client/index.ts';
 import { RecordCheck, checkKey, openToolTable, readExpiryRule } from '../../records/index.ts';
+import { encodeText, withConditions } from '../../records/index.ts';
 import { StoreException } from '../../io/index.ts';
 import {
-  codecs,
   columnName,
-  encodeShown,
-  familyOfName,
+  columnOfWord,
   fieldTypeIn,
   hasCodecs,
-  isOnlyEscapes,
   readIndexes,
   readSavedTypes,
   scanOfRecords,
@@ -22,15 +20,12 @@ import {
 import type {
   BoundSides,
   CellInput,
-  FieldType,
   KeyRole,
   SavedTypes,
   TypesHolder,
 } from '../../base/model/index.ts';
 import type { IndexHolder, PortableTable, ScanOptions } from '../../base/model/index.ts';
-import { parseExactJson } from '../../base/text/index.ts';
 import { parseColumn } from '../options/arguments.ts';
-import { findQualified, withConditions } from '../options/where.ts';
 import { UsageError, type CliContext, type TargetConnection } from '../runtime/context.ts';
 import type { Target } from './target.ts';
 
@@ -39,8 +34,14 @@ const MASTER_TIMEOUT_MS = 5000;
 
 export const isInBrackets = (text: string): boolean => /^\[.*\]$/s.test(text);
 
-/** The words of a command line that name rows. */
-export type RowWords = { readonly [Role in KeyRole]?: string | undefined };
+/** Returns what `parse` returns. Its RangeError becomes a UsageError that begins with `start`. */
+function parseUsage<T>(parse: () => T, start: string = ''): T {
+  try {
+    return parse();
+  } catch (cause) {
+    throw cause instanceof RangeError ? new UsageError(start + cause.message, { cause }) : cause;
+  }
+}
 
 export class TableTypes {
   readonly saved: SavedTypes;
@@ -48,8 +49,6 @@ export class TableTypes {
   /** The reason why the types are unknown for now. */
   readonly #failure: Error | null;
   readonly #table: IndexHolder | null;
-  /** The roles whose word has neither brackets nor an escape, and begins a stored row. */
-  readonly #asStored = new Set<KeyRole>();
 
   constructor(context: CliContext, table: TypesHolder | null, failure: Error | null = null) {
     this.saved = readSavedTypes(table);
@@ -58,52 +57,25 @@ export class TableTypes {
     this.#table = table;
   }
 
-  /**
-   * Returns no types for a table that cannot be described: the command reports its own failure.
-   * One of `words` stays bytes if a row begins with them, as one of another form than the key may.
-   */
+  /** Returns no types for a table that cannot be described: the command reports its own failure. */
   static async read(
     context: CliContext,
     source: Target | TargetConnection,
     table: string,
-    words: RowWords = {},
   ): Promise<TableTypes> {
     try {
-      const types = new TableTypes(context, await describe(source, table));
-      for (const role of ['row', 'prefix', 'start', 'stop'] as const) {
-        const word = words[role];
-        if (types.saved.key === null || word === undefined || /^$|^\[|\\x/.test(word)) continue;
-        if (await hasRows(source, table, word)) types.#asStored.add(role);
-      }
-      return types;
+      return new TableTypes(context, await describe(source, table));
     } catch (error) {
       if (!(error instanceof StoreException)) throw error;
       return new TableTypes(context, null, error.code === 'TableNotFoundException' ? null : error);
     }
   }
 
-  /**
-   * Returns the bytes of a row, a prefix or a bound. Throws UsageError for a wrong part, and for a
-   * word without brackets or `\xNN` that is no key and begins no row.
-   */
+  /** Returns the bytes of a row, a prefix or a bound. Throws UsageError where `KeyText#parse` throws. */
   readonly row = (text: string, role: KeyRole = 'row', sides?: BoundSides): Uint8Array => {
     const { key } = this.saved;
     if (this.#failure !== null && isInBrackets(text)) throw this.#failure;
-    if (key === null) return fromStringBinary(text);
-    const isKey = !text.startsWith('[') && key.show(fromStringBinary(text)) !== null;
-    // Every key begins with a type's byte, which may be a digit: '4' is no row, but begins them all.
-    const isStored = this.#asStored.has(role) && (role !== 'row' || key.namesParts(text, 'prefix'));
-    if (isKey || isStored) return fromStringBinary(text);
-    if (!key.namesParts(text, role) && !text.includes('\\x')) {
-      throw new UsageError(
-        `'${text}' is not a key of this table: give its parts in brackets, ${key.name}. If you mean these bytes, write one of them as \\xNN`,
-      );
-    }
-    try {
-      return key.parse(text, role, sides);
-    } catch (cause) {
-      throw new UsageError((cause as Error).message, { cause });
-    }
+    return key === null ? fromStringBinary(text) : parseUsage(() => key.parse(text, role, sides));
   };
 
   /**
@@ -120,41 +92,29 @@ export class TableTypes {
   ): Promise<Uint8Array | null> {
     if (!isInBrackets(text)) return null;
     const types = await TableTypes.read(context, store, table);
+    if (types.saved.key === null) return null;
+    const counting = store.table(table).count({ prefix: text, limit: 1 });
     // A user of HBase may be allowed to write a table, but not to read it.
-    if (types.saved.key === null || (await hasRows(store, table, text).catch(() => false)))
-      return null;
-    return types.row(text, role, sides);
+    return (await counting.catch(() => 0)) > 0 ? null : types.row(text, role, sides);
   }
 
-  /**
-   * Returns `family:qualifier` for the name of a field that no family has, and any other word as it
-   * is. Throws UsageError if fields of several families have the name.
-   */
-  readonly column = (word: string): string => {
-    if (word.includes(':') || this.#table?.families.some(({ name }) => name === word)) return word;
-    const found = findQualified(word, [...this.saved.fields.keys()]);
-    if (found.length > 1) throw new UsageError(`${word} may be ${found.join(' or ')}`);
-    return found.length === 0 ? word : `${familyOfName(found[0]!)}:${word}`;
-  };
+  /** As `columnOfWord`, but throws UsageError. */
+  readonly column = (word: string): string => parseUsage(() => columnOfWord(this.#table, word));
 
   /**
-   * Returns a cell of `put`. A number, boolean or date is encoded by its column's type, and so is the
-   * value of any field that is given by its name, unless it is written as `\xNN`.
+   * Returns a cell of `put`. A field that is given by its name is encoded with its codec.
    * Throws UsageError or IllegalArgumentException if the table's program could not read the cell.
    */
   cell(row: Uint8Array, word: string, text: string): CellInput {
     const column = this.column(word);
-    const isByName = column !== word;
     const { family, qualifier } = splitColumn(parseColumn(column));
     const name = columnName(family, qualifier);
-    const type = text.includes('\\x') ? undefined : sizedTypeIn(this.saved, name);
     let value: Uint8Array;
     try {
-      if (type !== undefined) value = encodeShown(text, type);
-      else if (isByName) value = encodeUnsized(text, fieldTypeIn(this.saved, name) ?? 'binary');
-      else value = fromStringBinary(text);
+      value = encodeText(this.saved, name, text, column !== word);
     } catch (cause) {
-      const remedy = type === undefined ? '' : '; if you mean bytes, write them as \\xNN';
+      const isSized = sizedTypeIn(this.saved, name) !== undefined;
+      const remedy = isSized ? '; if you mean bytes, write them as \\xNN' : '';
       throw new UsageError(`column ${word}: ${(cause as Error).message}${remedy}`, { cause });
     }
     const cell = { family, qualifier, value };
@@ -203,7 +163,8 @@ export class TableTypes {
   where(scan: ScanOptions, conditions: readonly string[] = []): ScanOptions {
     if (conditions.length === 0) return scan;
     const saved = this.require('--where');
-    return this.#table !== null ? withConditions(scan, conditions, saved) : scan;
+    if (this.#table === null) return scan;
+    return parseUsage(() => withConditions(scan, conditions, saved), '--');
   }
 
   /** Returns the saved types for a flag that needs some. Throws UsageError, or why they are unknown. */
@@ -218,25 +179,20 @@ export class TableTypes {
   }
 }
 
-/** Returns the bytes of a value that is no number, boolean or date. Throws if it is not of the type. */
-function encodeUnsized(text: string, type: FieldType): Uint8Array {
-  if (type === 'msgpack' && !isOnlyEscapes(text))
-    return codecs.msgpack().encode(parseExactJson(text, 'refuse'));
-  return type === 'hex' && !isOnlyEscapes(text) ? encodeShown(text, type) : fromStringBinary(text);
-}
-
-/** As `readParts`, for the row at which a table, or a region of that name, is split. */
+/** Returns the row at which a table, or a region of that name, is split: a prefix, or as `readParts`. */
 export async function splitPoint(
   context: CliContext,
   store: TargetConnection,
   target: string,
   text: string,
 ): Promise<Uint8Array | null> {
-  if (!isInBrackets(text)) return null;
   const region = (await store.regions()).find(
     ({ encodedName, name }) => target === encodedName || target === Buffer.from(name).toString(),
   );
-  return TableTypes.readParts(context, store, region?.table ?? target, text, 'prefix');
+  const table = region?.table ?? target;
+  return text.startsWith('[')
+    ? TableTypes.readParts(context, store, table, text, 'prefix')
+    : (await TableTypes.read(context, store, table)).row(text, 'prefix');
 }
 
 /** Returns a warning for each of these indexes, which are not ready. A unique one accepts duplicates. */
@@ -265,18 +221,6 @@ export async function describe(
   return (await source.api.get(
     `/api/tables/${encodeURIComponent(table)}`,
   )) as unknown as TypesHolder;
-}
-
-async function hasRows(
-  source: Target | TargetConnection,
-  table: string,
-  prefix: string,
-): Promise<boolean> {
-  if ('admin' in source) return (await source.table(table).count({ prefix, limit: 1 })) > 0;
-  if (source.kind !== 'http') return hasRows(source.store, table, prefix);
-  const path = `/api/tables/${encodeURIComponent(table)}/rows`;
-  const page = await source.api.get(`${path}?limit=1&prefix=${encodeURIComponent(prefix)}`);
-  return (page['rows'] as unknown[]).length > 0;
 }
 
 /** Returns the names of the tables of any target. */

@@ -348,23 +348,35 @@ test('a flag may repeat its value, and the last of one that tunes wins', async (
     expect(await run(`count a ${flags}`)).toEqual({ status: 0, stdout: '1 row(s)\n', stderr: '' });
 });
 
-test('a word that is no key of a typed table is refused, unless it begins a stored row', async () => {
+test('a bare word is the first part of a key of parts, or is refused', async () => {
   const cli = new CliHarness(openEmbedded);
   {
     await using db = await openEmbedded('store', { env: cli.env });
     const key = orderedKey('text', 'int');
     const table = await declareTable(db, { name: 't', key, fields: { n: codecs.int } });
-    await table.put(['acme', 1], { n: 1 });
+    for (const shop of ['acme', '4135', '44135']) await table.put([shop, 1], { n: shop.length });
     await db.table('t').put('notes', { 'd:raw': 'v' });
   }
   const run = (command: string): Promise<Ran> => cli.run(words(command));
   const stderr = expect.stringContaining('in brackets, [text, int]');
-  for (const command of ['delete t acme', 'delete t 4', 'get t acme', 'count t --start acme'])
+  for (const command of [
+    ...['delete t acme', 'delete t 4', 'get t acme', 'delete t notes'],
+    ...[
+      'count t --start acme',
+      'count t --start 4',
+      'count t --stop 44135',
+      'count t --prefix a,1',
+    ],
+  ])
     expect(await run(command), command).toEqual({ status: 2, stdout: '', stderr });
-  for (const flags of ['--prefix acme', '--prefix 4acme', '--start notes', '--start \\x61'])
-    expect(await run(`count t ${flags}`)).toEqual({ status: 0, stdout: '1 row(s)\n', stderr: '' });
-  expect(await run('delete t notes')).toMatchObject({ status: 0, stderr: '' });
-  expect((await run('count t')).stdout).toBe('1 row(s)\n');
+  for (const [prefix, found] of Object.entries({ 44135: '5\n', 4135: '4\n', 4: '', notes: '' }))
+    expect((await run(`scan t --prefix ${prefix} --format value --typed`)).stdout).toBe(found);
+  await run('split t 44135');
+  expect((await run('explain t --stop [44135]')).stdout).toContain('1 read, 1 ruled out');
+  expect((await run('explain t --prefix 4135')).stdout).toContain('1 read, 1 ruled out');
+  const [, bytes] = /write '(.*)'/.exec((await run('delete t notes')).stderr)!;
+  expect(await cli.run(['delete', 't', bytes!, '--data', 'store'])).toMatchObject({ status: 0 });
+  expect((await run('count t')).stdout).toBe('3 row(s)\n');
 });
 
 test('a suggested command quotes its path', async () => {

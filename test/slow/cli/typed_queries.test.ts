@@ -129,10 +129,10 @@ test.each([
 test.each([
   [['count', 't', '--where', 'tmp > 5'], 'did you mean temp'],
   [['count', 't', '--where', 'temp > warm'], 'not a number'],
-  [['count', 't', '--where', 'owner = bo and temp > 5'], 'its own --where'],
+  [['count', 't', '--where', 'owner = bo and temp > 5'], 'its own where'],
   [['count', 't', '--where', "owner = 'bo'"], 'JSON string'],
   [['count', 't', '--where', "owner in [ada, 'bo']"], 'JSON string'],
-  [['count', 't', '--where', 'owner in [ada] or owner in [bo]'], 'its own --where'],
+  [['count', 't', '--where', 'owner in [ada] or owner in [bo]'], 'its own where'],
   [['count', 't', '--where', 'docs:list is null'], 'unknown operator'],
   [['count', 't', '--where', 'docs:list ! = 1'], 'unknown operator'],
   [['count', 't', '--where', 'seen > 2024-01-01'], 'name one key'],

@@ -153,6 +153,21 @@ export function canonicalName(name: string): string {
 export const isNameOf = (table: TypesHolder, name: string): boolean =>
   name === ROW_KEY_NAME || table.families.some((family) => family.name === familyOfName(name));
 
+/** Returns those of the canonical names of columns that have this qualifier. */
+export const findQualified = (qualifier: string, columns: readonly string[]): string[] =>
+  columns.filter((one) => one === canonicalName(`${familyOfName(one)}:${qualifier}`));
+
+/**
+ * Returns `family:qualifier` for the name of a field that no family has, and any other word as it
+ * is. Throws RangeError if fields of several families have the name.
+ */
+export function columnOfWord(table: TypesHolder | null, word: string): string {
+  if (word.includes(':') || table?.families.some(({ name }) => name === word)) return word;
+  const found = findQualified(word, [...readSavedTypes(table).fields.keys()]);
+  if (found.length > 1) throw new RangeError(`${word} may be ${found.join(' or ')}`);
+  return found.length === 0 ? word : `${familyOfName(found[0]!)}:${word}`;
+}
+
 /** Returns the type of a column by its canonical name, or else its family's. */
 export const typeOfColumn = (types: ColumnTypes, name: string): ValueType | undefined =>
   types.get(name) ?? types.get(familyOfName(name));

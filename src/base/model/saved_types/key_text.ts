@@ -3,7 +3,7 @@
  * may be a JSON string. No such key begins with the byte `[`, so the notation `\xNN` keeps its
  * meaning beside this one. The web console bundles this file, so it uses no Node API.
  */
-import { asText, unescapedBytes } from '../../cell/string_binary.ts';
+import { asText, escapeBytes, toUtf8, unescapedBytes } from '../../cell/string_binary.ts';
 import { boundOfParts, encodePart, partFormOf, splitKeyInPlace } from './key_parts.ts';
 import type { BoundSides, KeyPart, PartForm } from './key_parts.ts';
 import { decodeValue, encodeShown, valueText, type ValueType } from './values.ts';
@@ -15,6 +15,12 @@ const PART = /\s*("(?:[^"\\]|\\.)*"\s*|[^\s",][^",]*),/gy;
 const NEEDS_QUOTES = /^$|^ | $|[",[\]]/;
 /** Characters that cannot be seen or counted, or that a terminal would obey. */
 const UNSEEN = / (?= )|(?! )[\p{Z}\p{C}\p{Default_Ignorable_Code_Point}\u2800]/gu;
+
+/** Returns a text with `\xNN` in a form that `KeyText#parse` reads as bytes, and never as parts. */
+export const asKeyBytes = (text: string): string =>
+  isKeyBytes(text) ? text : text.replace(/^./su, (first) => escapeBytes(toUtf8(first)));
+
+const isKeyBytes = (text: string): boolean => !text.startsWith('[') && text.includes('\\x');
 
 export class KeyText {
   readonly parts: readonly KeyPart[];
@@ -54,22 +60,18 @@ export class KeyText {
     }
   }
 
-  /** As `show`, but for any other row returns the text of its bytes, `plain`, so that it parses. */
-  showOr(row: Uint8Array, plain: string): string {
-    return this.show(row) ?? plain.replace(/^\[/, '\\x5B');
-  }
-
-  /** Returns whether a text names parts. A prefix needs no brackets unless it could be bytes. */
-  namesParts(text: string, role: KeyRole): boolean {
-    if (text.startsWith('[')) return true;
-    if (role !== 'prefix' || text === '' || text.includes('\\x')) return false;
-    const { header, mask } = this.#forms[0]!;
-    return unescapedBytes(text)[0] !== (header ^ mask);
-  }
-
-  /** Returns the bytes of a text in either notation. Throws RangeError for a wrong part. */
+  /**
+   * Returns the bytes of parts in brackets, of a text with `\xNN`, or of a prefix that is the first
+   * part alone. Throws RangeError for a wrong part, and for any other text: a key begins with its
+   * type's byte, so as bytes `44135` would select the text `4135`.
+   */
   parse(text: string, role: KeyRole, sides: BoundSides = {}): Uint8Array {
-    if (!this.namesParts(text, role)) return unescapedBytes(text);
+    if (isKeyBytes(text)) return unescapedBytes(text);
+    if (!text.startsWith('[') && (role !== 'prefix' || NEEDS_QUOTES.test(text))) {
+      throw new RangeError(
+        `'${text}' is not a key of this table: give its parts in brackets, ${this.name}. If you mean these bytes, write '${asKeyBytes(text)}'`,
+      );
+    }
     try {
       const words = splitParts(text);
       const isWhole = words.length === this.parts.length;

@@ -36,6 +36,8 @@ export const TYPED_DEADLINE = ':expiry';
 /** A later deadline is shown as none, because its year would have more than four digits. */
 const DEADLINE_MS_MAX = Date.UTC(10_000, 0) - 1;
 
+export const shownDeadline = (ms: number): string => (ms > DEADLINE_MS_MAX ? NEVER : isoText(ms)!);
+
 const PLAIN_NAME = /^(?!HBASE_|_row$)[\p{L}\p{N}_](?:[\p{L}\p{N}_ .-]*[\p{L}\p{N}_])?$/u;
 
 export const isOnlyEscapes = (text: string): boolean => /^(?:\\x[\dA-F]{2})+$/.test(text);
@@ -198,8 +200,7 @@ export class TypedText {
     for (const [name, entries] of maps) rest.push([name, asDocument(`{${entries}}`)]);
     deadlineMs ??= impliedDeadlineMs?.() ?? null;
     if (deadlineMs === null) return rest;
-    const deadline = deadlineMs > DEADLINE_MS_MAX ? NEVER : isoText(deadlineMs)!;
-    rest.push([TYPED_DEADLINE, asString(deadline)]);
+    rest.push([TYPED_DEADLINE, asString(shownDeadline(deadlineMs))]);
     return rest;
   }
 

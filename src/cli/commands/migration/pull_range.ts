@@ -38,7 +38,7 @@ export async function rangeOf(
   };
   const bytes = await convert(() => null);
   const hasParts = given.some((role) => isInBrackets(flags[role]!));
-  if (!hasParts && flags.prefix === undefined) return bytes;
+  if (given.length === 0) return bytes;
   const ranges: Range[] = [];
   try {
     await using cluster = await connectToCluster(url, {
@@ -46,9 +46,9 @@ export async function rangeOf(
       ...connection,
     });
     const readIn = async (table: string, text: string, role: KeyRole): Promise<Uint8Array | null> =>
-      role === 'prefix' && !text.startsWith('[')
-        ? (await TableTypes.read(context, cluster, table, { prefix: text })).row(text, role)
-        : TableTypes.readParts(context, cluster, table, text, role);
+      text.startsWith('[')
+        ? TableTypes.readParts(context, cluster, table, text, role)
+        : (await TableTypes.read(context, cluster, table)).row(text, role);
     for (const table of tables ?? (await cluster.admin.listTables()))
       ranges.push(await convert((text, role) => readIn(table, text, role)));
   } catch (error) {
