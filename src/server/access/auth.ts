@@ -56,6 +56,7 @@ interface Account {
 }
 
 const ANONYMOUS: Caller = { name: 'anonymous', isAdmin: true };
+const AUTHORIZATION = /^(Basic|Bearer) +([A-Za-z0-9+/=._~-]+) *$/i;
 const HASH_CHECKS_WAITING_MAX = 64;
 
 const digestOf = (text: string): Uint8Array => createHash('sha256').update(text, 'utf8').digest();
@@ -67,16 +68,12 @@ export class Authenticator {
   readonly #checks = new Map<string, Promise<Caller | null>>();
   readonly #hashing = new Mutex();
 
-  /** Throws IllegalArgumentException for an unknown option or a user without a usable password. */
+  /** Throws IllegalArgumentException for an unknown option, or an unusable password or token. */
   constructor(auth: ApiAuth = {}) {
     // A misspelt `users` would otherwise leave the server open.
     checkOptionNames(auth, new Set(['users', 'tokens']), 'auth');
     this.#users = (auth.users ?? []).map(userAccount);
-    this.#tokens = (auth.tokens ?? []).map(({ name, token, admin }) => ({
-      caller: { name, isAdmin: admin === true },
-      hash: null,
-      digest: digestOf(token),
-    }));
+    this.#tokens = (auth.tokens ?? []).map(tokenAccount);
   }
 
   /** True if there are no users and no tokens. */
@@ -90,8 +87,7 @@ export class Authenticator {
    */
   async authenticate(header: string | undefined): Promise<Caller | null> {
     if (this.isOpen) return ANONYMOUS;
-    const [, scheme, secret] =
-      /^(Basic|Bearer) +([A-Za-z0-9+/=._~-]+) *$/i.exec(header ?? '') ?? [];
+    const [, scheme, secret] = AUTHORIZATION.exec(header ?? '') ?? [];
     if (scheme === undefined || secret === undefined) return null;
     if (scheme.toLowerCase() === 'bearer') {
       const digest = digestOf(secret);
@@ -135,6 +131,14 @@ export class Authenticator {
 
 const hasDigest = (account: Account, digest: Uint8Array): boolean =>
   account.digest !== null && timingSafeEqual(account.digest, digest);
+
+function tokenAccount({ name, token, admin }: ApiToken): Account {
+  if (AUTHORIZATION.exec(`Bearer ${token}`)?.[2] === token)
+    return { caller: { name, isAdmin: admin === true }, hash: null, digest: digestOf(token) };
+  throw new IllegalArgumentException(
+    `the token of ${name} could never sign in: use only ASCII letters, digits and + / = . _ ~ -`,
+  );
+}
 
 function userAccount({ name, password, passwordHash, admin }: ApiUser): Account {
   const caller = { name, isAdmin: admin === true };
