@@ -101,7 +101,7 @@ export const TRANSACTIONS_CHECKS: CallChecks<Exclude<keyof Transactions, 'server
   commit: optionsAt(1, ['onePhase']),
   rollback: optionsAt(1, ['tombstone']),
   status: optionsAt(1),
-  list: optionsAt(0, ['namespace', 'state', 'prefix', 'limit', 'after']),
+  list: optionsAt(0, ['namespace', 'state', 'prefix', 'limit', 'after', 'reversed']),
   fence: optionsAt(1),
 };
 

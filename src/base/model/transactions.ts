@@ -230,6 +230,8 @@ export interface TransactionFilter {
    * whose labels are forgotten.
    */
   readonly after?: bigint;
+  /** Lists by descending id, and `after` then selects the lesser ids. Default false. */
+  readonly reversed?: boolean;
 }
 
 /** The result of {@link Transactions.fence}. */

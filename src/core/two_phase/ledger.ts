@@ -342,13 +342,14 @@ export class Ledger {
     if (emptied.length > 0) await this.#table.put(result.row, emptied);
   }
 
-  /** Yields the records with ids above `after`, in ascending order. */
-  async *records(after: bigint, withExpired: boolean): AsyncGenerator<LedgerRecord> {
+  /** Yields the records with ids above `after` in ascending order, or with `down` the reverse. */
+  async *records(after: bigint, withExpired: boolean, down = false): AsyncGenerator<LedgerRecord> {
     if (this.state === null) return;
     const options: ScanOptions = {
       start: idRow(after),
       startInclusive: false,
-      stop: Buffer.from('j'),
+      stop: Buffer.from(down ? 'i' : 'j'),
+      reversed: down,
       families: ['r'],
     };
     for await (const result of this.#scan(options)) {

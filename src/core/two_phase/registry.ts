@@ -13,6 +13,7 @@ import { Txn, statusOfRecord } from './txn.ts';
 
 const LIST_LIMIT = 100;
 const LIST_LIMIT_MAX = 10_000;
+const ID_END = 2n ** 63n;
 
 export const keyOf = (namespace: string, label: string): string => `${namespace}\0${label}`;
 
@@ -186,30 +187,31 @@ export class Registry {
     return this.forgottenTo + 1n;
   }
 
-  /** Returns the matching transactions by ascending id. */
+  /** Returns the matching transactions in the order of their ids. */
   async list(filter: TransactionFilter): Promise<TransactionStatus[]> {
     const limit = filter.limit ?? LIST_LIMIT;
     if (!Number.isInteger(limit) || limit < 1 || limit > LIST_LIMIT_MAX) {
       throw badRequest(`limit is from 1 to ${LIST_LIMIT_MAX}`);
     }
-    const after = filter.after ?? 0n;
+    const { reversed = false, after = reversed ? ID_END : 0n } = filter;
+    const isBefore = (a: bigint, b: bigint): boolean => (reversed ? a > b : a < b);
     const wanted = (status: TransactionStatus): boolean =>
-      status.txnId > after &&
+      isBefore(after, status.txnId) &&
       (filter.namespace === undefined || status.namespace === filter.namespace) &&
       (filter.state === undefined || status.state === filter.state) &&
       (filter.prefix === undefined || status.label.startsWith(filter.prefix));
     const active = [...this.all()].map((txn) => txn.status()).filter(wanted);
-    active.sort((a, b) => (a.txnId < b.txnId ? -1 : 1));
+    active.sort((a, b) => (isBefore(a.txnId, b.txnId) ? -1 : 1));
     if (filter.state === 'OPEN' || filter.state === 'PREPARED') return active.slice(0, limit);
     const terminal: TransactionStatus[] = [];
-    for await (const record of this.#ledger.records(after, after > 0n)) {
+    for await (const record of this.#ledger.records(after, !reversed && after > 0n, reversed)) {
       const status = statusOfRecord(record);
       // A transaction in memory may be in a later state than its record.
       if (this.#byId.has(status.txnId) || !wanted(status)) continue;
       terminal.push(status);
       if (terminal.length === limit) break;
     }
-    const all = [...active, ...terminal].sort((a, b) => (a.txnId < b.txnId ? -1 : 1));
+    const all = [...active, ...terminal].sort((a, b) => (isBefore(a.txnId, b.txnId) ? -1 : 1));
     return all.slice(0, limit);
   }
 }

@@ -66,9 +66,9 @@ const START = 'job_id table prefix from allow_replay server_id';
 const SUBTASK = 'subtask parallelism checkpoint';
 const LEASE = 'lease owner server_id';
 const READ = 'column filter versions as_of encoding';
-const PAGE = 'prefix start stop after limit reversed';
+const PAGE = 'prefix start stop after limit reversed where';
 const BLOCK = 'column values encoding server_id';
-const CUT = 'max_cells max_value_bytes';
+const FORM = 'max_cells max_value_bytes typed';
 const TASK =
   'task table tables options out dir dest src hfiles keep from to target get scan count action snapshot url release firstAskedMs client';
 
@@ -121,14 +121,16 @@ export const ROUTES: Readonly<Record<string, Route>> = {
     body('families splits encoding'), required('families'), WRITE),
   'POST /api/tables/:table/types': admin('Set column types', 'Ok',
     body('types'), required('types'), WRITE),
+  'POST /api/tables/:table/flush': admin('Write the memstores to store files', 'Ok'),
+  'POST /api/tables/:table/compact': admin('Run a major compaction', 'Ok'),
   'GET /api/tables/:table/regions': user('List the regions in key order', 'Regions',
     query('encoding')),
   'GET /api/tables/:table/files': user('List the store files', 'Files', query('encoding')),
   'GET /api/tables/:table/history': user('How far back the table can be read', 'History'),
   'GET /api/tables/:table/rows': user('Scan one page of rows', 'Rows',
-    query(`${PAGE} index ${READ} ${CUT}`)),
+    query(`${PAGE} index ${READ} ${FORM}`)),
   'GET /api/tables/:table/row': user('Get a row; an absent one has no cells', 'Row',
-    query(`row ${READ} ${CUT}`), required('row')),
+    query(`row ${READ} ${FORM}`), required('row')),
   'GET /api/tables/:table/explain': user('Explain a scan, or with row a get', 'Explanation',
     query(`row ${PAGE} ${READ}`)),
   'POST /api/tables/:table/cells': user('Scan one page of rows as a cell block', BYTES,
@@ -136,7 +138,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   'POST /api/tables/:table/changes': user('Follow the rows as cell blocks', BYTES,
     body(`after_tso after ignore_ttl progress ${BLOCK}`), required('after_tso'), UNCOUNTED),
   'POST /api/tables/:table/put': admin('Put cells', 'Commit',
-    body('row cells ts edit encoding'), required('row cells'), WRITE),
+    body('row cells ts edit typed encoding'), required('row cells'), WRITE),
   'POST /api/tables/:table/delete': admin('Delete a row, families or columns', 'Commit',
     body('row columns ts encoding'), required('row'), WRITE),
 
@@ -160,7 +162,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
     'Run', body(`run epoch since settled server_id ${SUBTASK}`), LARGE),
   'GET /api/transaction/status': user('The state of a transaction', 'Transaction', query(NAME)),
   'GET /api/transaction/list': user('List transactions by id', 'Transactions',
-    query('namespace state prefix limit after server_id')),
+    query('namespace state prefix limit after reversed server_id')),
   'GET /api/transaction/get': user('Read a row in a snapshot transaction', 'Cells',
     query(`${NAME} table row encoding`), required('table row')),
 

@@ -52,7 +52,7 @@ export function collectStatus(sources: StatusSources, data: string | null): Stor
     readPoint: joinHalves(readPoint.high, readPoint.low),
     durablePoint: joinHalves(readPoint.durableHigh, readPoint.durableLow),
     tables: catalog.tableCount,
-    regions: regions.length,
+    regions: catalog.userTables().flatMap((table) => table.regions).length,
     memstoreCells: cells,
     memstoreBytes: bytes,
     memstoreHeapBytes: queue.memory.heapBytes,

@@ -1,9 +1,10 @@
 /** Converts keys, qualifiers and values to and from JSON strings. Both forms are lossless. */
 import { isUtf8 } from 'node:buffer';
-import { fromStringBinary, toStringBinary } from '../../../base/cell/index.ts';
+import { NO_BYTES, fromStringBinary, toStringBinary } from '../../../base/cell/index.ts';
+import { asKeyBytes, type KeyRole, type KeyText } from '../../../base/model/index.ts';
 import { TEXT_STEP_BYTES, lazyString } from './lazy_json.ts';
 import type { LazyJson } from './lazy_json.ts';
-import { badRequest, textOf } from './request.ts';
+import { badRequest, parseParameter, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
 
 export interface ByteText {
@@ -79,16 +80,25 @@ export function byteTextOf(parameters: Parameters): ByteText {
   throw badRequest('encoding is text or base64');
 }
 
-/** Returns the bytes of a parameter, or undefined if it is absent. Throws BAD_REQUEST. */
-export function bytesOf(parameters: Parameters, name: string): Uint8Array | undefined {
-  const text = textOf(parameters, name);
-  return text === undefined ? undefined : byteTextOf(parameters).read(text, name);
+/** As `byteTextOf`, for a table's rows and bounds: as text, they follow its key of parts. */
+export function keyTextOf(parameters: Parameters, key: KeyText | null): ByteText {
+  const text = byteTextOf(parameters);
+  if (key === null || text !== TEXT) return text;
+  const read = (given: string, role: string): Uint8Array =>
+    text.read(given, role).length === 0
+      ? NO_BYTES
+      : parseParameter(() => key.parse(given, role as KeyRole));
+  return { ...text, read, write: (row) => asKeyBytes(text.write(row)) };
 }
 
+/** Returns the bytes of a parameter, none if it is absent. Throws BAD_REQUEST. */
+export const bytesOf = (parameters: Parameters, name: string, key: KeyText | null): Uint8Array =>
+  keyTextOf(parameters, key).read(textOf(parameters, name) ?? '', name);
+
 /** Returns the parameter `row`. Throws BAD_REQUEST if it is missing or empty. */
-export function rowOf(parameters: Parameters): Uint8Array {
-  const row = bytesOf(parameters, 'row');
-  if (row === undefined || row.length === 0) throw badRequest('row is missing');
+export function rowOf(parameters: Parameters, key: KeyText | null): Uint8Array {
+  const row = bytesOf(parameters, 'row', key);
+  if (row.length === 0) throw badRequest('row is missing');
   return row;
 }
 

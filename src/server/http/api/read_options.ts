@@ -1,10 +1,11 @@
 /** Turns the query of a row route into the options of a get or scan. All throw BAD_REQUEST. */
-import { NO_BYTES, afterPrefix, compareBytes, lesserEnd } from '../../../base/cell/index.ts';
+import { afterPrefix, compareBytes, lesserEnd } from '../../../base/cell/index.ts';
 import { TIME_FORMS, parseTime } from '../../../base/model/index.ts';
-import type { AsOf, ReadOptions, ScanOptions } from '../../../base/model/index.ts';
+import type { AsOf, ReadOptions, SavedTypes, ScanOptions } from '../../../base/model/index.ts';
+import { withConditions } from '../../../records/index.ts';
 import { byteTextOf, bytesOf, selectionOf } from './byte_text.ts';
 import type { Selection } from './byte_text.ts';
-import { badRequest, flagOf, numberOf, textOf } from './request.ts';
+import { badRequest, flagOf, numberOf, parseParameter, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
 
 const PAGE_ROWS = 100;
@@ -29,16 +30,18 @@ export function selectedColumns(query: Parameters): ReadOptions {
 }
 
 /** A time ago in `as_of` counts back from `nowMs`. */
-export function readOptionsOf(query: Parameters, nowMs: number): ReadOptions {
+export function readOptionsOf(query: Parameters, nowMs: number, saved: SavedTypes): ReadOptions {
   const filter = textOf(query, 'filter')?.trim() ?? '';
   const versions = numberOf(query, 'versions');
   const asOf = asOfOf(query, nowMs);
-  return {
+  const options = {
     ...selectedColumns(query),
     ...(filter === '' ? {} : { filter: byteTextOf({}).read(filter, 'filter') }),
     ...(versions === undefined ? {} : { versions }),
     ...(asOf === undefined ? {} : { asOf }),
   };
+  const where = [query['where'] ?? []].flat() as string[];
+  return where.length === 0 ? options : parseParameter(() => withConditions(options, where, saved));
 }
 
 /** Returns the number of rows on a page. */
@@ -52,14 +55,14 @@ export function limitOf(query: Parameters): number {
 export function scanOptionsOf(
   query: Parameters,
   nowMs: number,
+  saved: SavedTypes,
 ): ScanOptions & { readonly limit: number } {
   const limit = limitOf(query);
-  const key = (name: string): Uint8Array => bytesOf(query, name) ?? NO_BYTES;
-  const [prefix, after] = [key('prefix'), key('after')];
+  const [prefix, after] = [bytesOf(query, 'prefix', saved.key), bytesOf(query, 'after', null)];
   const greater = (a: Uint8Array, b: Uint8Array): Uint8Array => (compareBytes(a, b) > 0 ? a : b);
-  const from = greater(prefix, key('start'));
-  const to = lesserEnd(afterPrefix(prefix), key('stop'));
-  const options = { ...readOptionsOf(query, nowMs), limit };
+  const from = greater(prefix, bytesOf(query, 'start', saved.key));
+  const to = lesserEnd(afterPrefix(prefix), bytesOf(query, 'stop', saved.key));
+  const options = { ...readOptionsOf(query, nowMs, saved), limit };
   if (flagOf(query, 'reversed')) {
     // The range is the same in both directions, whereas the library's `start` is the upper end.
     const ends = { start: lesserEnd(to, after), startInclusive: false, stop: from };

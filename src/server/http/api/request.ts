@@ -114,6 +114,15 @@ export function badRequest(message: string): TransactionException {
   return new TransactionException('BAD_REQUEST', message);
 }
 
+/** Returns what `parse` returns. Its error becomes a BAD_REQUEST that begins with `start`. */
+export function parseParameter<T>(parse: () => T, start: string = ''): T {
+  try {
+    return parse();
+  } catch (error) {
+    throw badRequest(start + (error as Error).message);
+  }
+}
+
 /** Returns a string, or a number as text. */
 export function textOf(parameters: Parameters, name: string): string | undefined {
   const value = parameters[name];

@@ -1,11 +1,17 @@
 /** The routes that read rows as JSON: a page of a scan, one row, and the explanation of either. */
 import { isUtf8 } from 'node:buffer';
 import type { FastifyRequest } from 'fastify';
-import { UntypedIndex } from '../../../records/index.ts';
+import { UntypedIndex, findRecord, readExpiryRule, unpackToJson } from '../../../records/index.ts';
 import { rowBytesOf } from '../../memory/index.ts';
 import { isBytes } from '../../../io/index.ts';
-import type { AsOf, Cell, Result } from '../../../base/model/index.ts';
-import { byteTextOf, rowOf } from './byte_text.ts';
+import {
+  columnName,
+  deadlineText,
+  fieldTypeIn,
+  readSavedTypes,
+} from '../../../base/model/index.ts';
+import type { AsOf, Cell, Result, SavedTypes, TypesHolder } from '../../../base/model/index.ts';
+import { byteTextOf, keyTextOf, rowOf } from './byte_text.ts';
 import type { ByteText } from './byte_text.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { TEXT_STEP_BYTES, lazyList } from './lazy_json.ts';
@@ -24,22 +30,26 @@ const PAGE_BYTES: number = 8 * 1024 * 1024;
 
 export function addRowReadRoutes(router: Router, deps: ApiDependencies): void {
   const { connection, env } = deps;
-  addJsonRead(router, deps, 'GET /api/tables/:table/rows', (_, query, request) =>
-    ((textOf(query, 'index') ?? '') === '' ? readPage : readIndexPage)(deps, query, request),
-  );
+  const readFormat = async (query: Parameters, request: FastifyRequest): Promise<RowFormat> =>
+    formatOf(query, await connection.admin.describeTable(tableNameOf(request)));
+  addJsonRead(router, deps, 'GET /api/tables/:table/rows', async (_, query, request) => {
+    const read = (textOf(query, 'index') ?? '') === '' ? readPage : readIndexPage;
+    return read(deps, query, request, await readFormat(query, request));
+  });
   addJsonRead(router, deps, 'GET /api/tables/:table/row', async (_, query, request) => {
-    const format = formatOf(query);
-    const row = rowOf(query);
+    const format = await readFormat(query, request);
+    const row = rowOf(query, format.saved.key);
     const result = await connection
       .table(tableNameOf(request))
-      .get(row, readOptionsOf(query, env.clock.nowMs()));
+      .get(row, readOptionsOf(query, env.clock.nowMs(), format.saved));
     return { members: rowJson(row, result, format), rowBytes: rowBytesOf(result) };
   });
   router.addJson('GET /api/tables/:table/explain', async (query, request) => {
+    const [{ saved }, nowMs] = [await readFormat(query, request), env.clock.nowMs()];
     const target =
       query['row'] === undefined
-        ? { scan: { ...scanOptionsOf(query, env.clock.nowMs()), signal: signalOf(request) } }
-        : { get: rowOf(query), options: readOptionsOf(query, env.clock.nowMs()) };
+        ? { scan: { ...scanOptionsOf(query, nowMs, saved), signal: signalOf(request) } }
+        : { get: rowOf(query, saved.key), options: readOptionsOf(query, nowMs, saved) };
     const explanation = await connection.table(tableNameOf(request)).explain(target);
     return { explanation: plainJson(explanation, byteTextOf(query)) };
   });
@@ -52,9 +62,9 @@ async function readPage(
   { connection, env }: ApiDependencies,
   query: Parameters,
   request: FastifyRequest,
+  format: RowFormat,
 ): Promise<JsonRead<LazyPage>> {
-  const format = formatOf(query);
-  const options = scanOptionsOf(query, env.clock.nowMs());
+  const options = scanOptionsOf(query, env.clock.nowMs(), format.saved);
   const startMs = env.clock.monotonicMs();
   // One more row shows whether a page follows. With a filter, finding it may take the whole table.
   const limit = options.limit + (options.filter === undefined ? 1 : 0);
@@ -72,7 +82,7 @@ async function readPage(
   const mayGoOn = results.length === limit || bytes >= PAGE_BYTES;
   const members = {
     rows: listJson(rows, bytes, (result) => rowJson(result.row, result, format)),
-    ...(mayGoOn ? { next_after: format.text.write(rows.at(-1)!.row) } : {}),
+    ...(mayGoOn ? { next_after: format.keys.write(rows.at(-1)!.row) } : {}),
     ...asOfJson(options.asOf),
     elapsed_ms: env.clock.monotonicMs() - startMs,
   };
@@ -84,11 +94,12 @@ async function readIndexPage(
   { connection, env }: ApiDependencies,
   query: Parameters,
   request: FastifyRequest,
+  format: RowFormat,
 ): Promise<JsonRead<LazyPage>> {
   const [name, prefix, lower, upper, cursor] = ['index', 'prefix', 'start', 'stop', 'after'].map(
     (one) => textOf(query, one),
   );
-  const { columns, families, ...read } = readOptionsOf(query, env.clock.nowMs());
+  const { columns, families, ...read } = readOptionsOf(query, env.clock.nowMs(), format.saved);
   if (columns !== undefined || families !== undefined)
     throw badRequest('a read through an index returns whole rows, so it takes no column');
   const range = flagOf(query, 'reversed')
@@ -104,7 +115,6 @@ async function readIndexPage(
   };
   const options = { ...read, ...bounds, signal: signalOf(request) };
   const { records, next } = await index.page(options, PAGE_BYTES);
-  const format = formatOf(query);
   const members = {
     rows: listJson(records, rowBytesOf(records), (result) => rowJson(result.row, result, format)),
     ...(next === null ? {} : { next_after: next }),
@@ -121,13 +131,22 @@ function asOfJson(asOf: AsOf | undefined): { as_of?: string } {
 
 interface RowFormat {
   readonly text: ByteText;
+  readonly keys: ByteText;
+  readonly saved: SavedTypes;
+  readonly isTyped: boolean;
+  readonly table: TypesHolder;
   readonly cellsMax: number;
   readonly valueBytesMax: number;
 }
 
-function formatOf(query: Parameters): RowFormat {
+function formatOf(query: Parameters, table: TypesHolder): RowFormat {
+  const saved = readSavedTypes(table);
   return {
     text: byteTextOf(query),
+    keys: keyTextOf(query, saved.key),
+    saved,
+    isTyped: flagOf(query, 'typed'),
+    table,
     cellsMax: numberOf(query, 'max_cells') ?? Infinity,
     valueBytesMax: numberOf(query, 'max_value_bytes') ?? Infinity,
   };
@@ -145,22 +164,25 @@ type LazyPage = WithLazy<Omit<RowsJson, 'rows'> & { rows: LazyRow[] }>;
 type LazyRow = WithLazy<Omit<RowJson, 'cells'> & { cells: WithLazy<CellJson>[] }>;
 
 function rowJson(row: Uint8Array, result: Result | null, format: RowFormat): LazyRow {
-  const { text, cellsMax } = format;
+  const { keys, cellsMax } = format;
   const cells = result?.cells ?? [];
+  const expiry = format.isTyped ? readExpiryRule(format.table) : null;
+  const record = expiry && findRecord(expiry, cells);
   const shown = cells.slice(0, cellsMax);
   return {
-    row: text.write(row),
+    row: keys.write(row),
     cells: listJson(shown, rowBytesOf(result), (cell) => cellJson(cell, format)),
     ...(cells.length > cellsMax ? { more_cells: cells.length - cellsMax } : {}),
+    ...(record?.cells.length ? { deadline: deadlineText(record.deadlineMs) } : {}),
   };
 }
 
-function cellJson(
-  { family, qualifier, ts, tso, value }: Cell,
-  format: RowFormat,
-): WithLazy<CellJson> {
-  const { text, valueBytesMax } = format;
+function cellJson(cell: Cell, format: RowFormat): WithLazy<CellJson> {
+  const { family, qualifier, ts, tso, value } = cell;
+  const { text, valueBytesMax, saved, isTyped } = format;
   const isCut = value.length > valueBytesMax;
+  const isPacked = isTyped && fieldTypeIn(saved, columnName(family, qualifier)) === 'msgpack';
+  const json = isPacked ? unpackToJson(value) : null;
   return {
     family,
     qualifier: text.write(qualifier),
@@ -168,6 +190,7 @@ function cellJson(
     tso: String(tso),
     value: text.writeLazily(isCut ? cut(value, valueBytesMax) : value),
     ...(isCut ? { size: value.length } : {}),
+    ...(json !== null && { json: isCut ? json.slice(0, valueBytesMax) : json }),
   };
 }
 

@@ -5,30 +5,32 @@
  *     POST /api/tables/NAME/put       {"row":"r","cells":{"f:q":"v"},"ts":…}
  *     POST /api/tables/NAME/delete    {"row":"r","columns":["f","g:q"],"ts":…}
  */
-import { RecordCheck, openToolTable } from '../../../records/index.ts';
-import { RecordNotFoundException, readSavedTypes } from '../../../base/model/index.ts';
+import { RecordCheck, encodeText, openToolTable } from '../../../records/index.ts';
+import { RecordNotFoundException, columnName, readSavedTypes } from '../../../base/model/index.ts';
 import type { CellInput, DeleteSpec, HiddenPut, Table } from '../../../base/model/index.ts';
+import type { SavedTypes } from '../../../base/model/index.ts';
 import { byteTextOf, rowOf, selectionOf } from './byte_text.ts';
 import type { ApiDependencies } from './dependencies.ts';
-import { badRequest, bigintOf, flagOf, tableNameOf } from './request.ts';
+import { badRequest, bigintOf, flagOf, parseParameter, tableNameOf } from './request.ts';
 import type { Parameters } from './request.ts';
 import type { Router } from '../router.ts';
 
 export function addRowWriteRoutes(router: Router, { connection }: ApiDependencies): void {
-  const open = async (name: string, isEdit = false): Promise<[Table, RecordCheck]> => {
+  const open = async (name: string, isEdit = false): Promise<[Table, RecordCheck, SavedTypes]> => {
     // The write reports a table that does not exist.
     const described = await connection.admin.describeTable(name).catch(() => null);
     const table = await openToolTable(connection, name, described, isEdit ? 'edits' : 'cells');
-    return [table as Table, new RecordCheck(readSavedTypes(described))];
+    const saved = readSavedTypes(described);
+    return [table as Table, new RecordCheck(saved), saved];
   };
   router.addJson('POST /api/tables/:table/put', async (body, request) => {
     const hidden: string[] = [];
     const onHidden = ({ family, qualifier }: HiddenPut): void => {
       hidden.push(`${family}:${byteTextOf(body).write(qualifier)}`);
     };
-    const [row, cells, isEdit] = [rowOf(body), cellsOf(body), flagOf(body, 'edit')];
-    const [name, options] = [tableNameOf(request), timestampOf(body)];
-    const [table, check] = await open(name, isEdit);
+    const [name, options, isEdit] = [tableNameOf(request), timestampOf(body), flagOf(body, 'edit')];
+    const [table, check, saved] = await open(name, isEdit);
+    const [row, cells] = [rowOf(body, saved.key), cellsOf(body, saved)];
     check.checkValues(row, cells);
     check.checkTimes(connection.table(name), cells, options);
     // An edit creates no row, and may add the fields that one lacks one by one.
@@ -39,8 +41,9 @@ export function addRowWriteRoutes(router: Router, { connection }: ApiDependencie
     return { tso: String(tso), hidden };
   });
   router.addJson('POST /api/tables/:table/delete', async (body, request) => {
-    const [name, row, spec] = [tableNameOf(request), rowOf(body), deleteOf(body)];
-    const [table, check] = await open(name);
+    const [name, spec] = [tableNameOf(request), deleteOf(body)];
+    const [table, check, saved] = await open(name);
+    const row = rowOf(body, saved.key);
     await check.checkDelete(connection.table(name), row, spec);
     const tso = await table.delete(row, spec);
     return { tso: String(tso) };
@@ -52,7 +55,7 @@ function timestampOf(body: Parameters): { ts?: bigint } {
   return ts === undefined ? {} : { ts };
 }
 
-function cellsOf(body: Parameters): CellInput[] {
+function cellsOf(body: Parameters, saved: SavedTypes): CellInput[] {
   const { cells } = body;
   const text = byteTextOf(body);
   if (typeof cells !== 'object' || cells === null || Array.isArray(cells)) {
@@ -62,7 +65,10 @@ function cellsOf(body: Parameters): CellInput[] {
     const [column] = selectionOf([name], text).columns;
     if (column === undefined) throw badRequest(`'${name.slice(0, 60)}' is not family:qualifier`);
     if (typeof value !== 'string') throw badRequest(`the value of ${name} must be a string`);
-    return { family: column[0], qualifier: column[1], value: text.read(value, name) };
+    const encode = (): Uint8Array => encodeText(saved, columnName(...column), value, true);
+    const plain = text.read(value, name);
+    const bytes = flagOf(body, 'typed') ? parseParameter(encode, `column ${name}: `) : plain;
+    return { family: column[0], qualifier: column[1], value: bytes };
   });
 }
 

@@ -12,6 +12,8 @@ export interface CellJson {
   readonly value: string;
   /** Bytes of the whole value. Present only if `value` was cut to `max_value_bytes`. */
   readonly size?: number;
+  /** With `typed`: a MessagePack field as JSON, if that loses nothing. It is cut if `value` is. */
+  readonly json?: string;
 }
 
 export interface RowJson {
@@ -19,6 +21,8 @@ export interface RowJson {
   readonly cells: readonly CellJson[];
   /** Cells that `max_cells` left out. Absent if there are none. */
   readonly more_cells?: number;
+  /** With `typed`: the deadline of a whole row's record, as its deadline cell would have it. */
+  readonly deadline?: string;
 }
 
 export interface RowsJson {
@@ -42,6 +46,8 @@ export interface SettingsJson {
 export interface TableJson extends SettingsJson {
   readonly enabled: boolean;
   readonly families: readonly SettingsJson[];
+  /** The defaults of MessagePack fields as JSON, by canonical name. */
+  readonly packed_defaults: Readonly<Record<string, string | null>>;
 }
 
 export interface RegionJson {

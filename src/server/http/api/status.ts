@@ -50,6 +50,7 @@ function collectStatus(deps: ApiDependencies, requests: RequestLog, caller: Call
   const { consoleView } = deps.options;
   const status = connection.status();
   const { transactions, counters } = status;
+  const { commits, aborts } = connection.transactions.metrics;
   const health = judgeHealth(connection, status);
   return {
     caller: { name: authenticator.isOpen ? null : caller.name, admin: caller.isAdmin },
@@ -62,8 +63,7 @@ function collectStatus(deps: ApiDependencies, requests: RequestLog, caller: Call
     read_point: String(status.readPoint),
     durable_point: String(status.durablePoint),
     tables: status.tables,
-    // `status.regions` also counts the region of the hidden transaction status table.
-    regions: connection.service.catalog.userTables().flatMap(({ regions }) => regions).length,
+    regions: status.regions,
     log_bytes: status.logBytes,
     history_bytes: status.history.bytes,
     disk: status.disk.map(({ kind, bytes, heldBy, freedMs }) => ({
@@ -81,7 +81,7 @@ function collectStatus(deps: ApiDependencies, requests: RequestLog, caller: Call
       resident_bytes: process.memoryUsage.rss(),
     },
     transactions: { open: transactions?.open ?? 0, prepared: transactions?.prepared ?? 0 },
-    counters,
+    counters: { ...counters, txn_finished: [...aborts.values()].reduce((a, b) => a + b, commits) },
     requests: {
       rpc: requests.total('rpc'),
       http: requests.total('http'),

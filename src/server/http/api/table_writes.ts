@@ -1,5 +1,5 @@
 /**
- * The routes that change a schema:
+ * The routes that change a schema, and those that flush and compact a table:
  *
  *     POST /api/tables/NAME/create    {"families":["f",{"name":"g","VERSIONS":3}],"splits":["m"]}
  *     POST /api/tables/NAME/types     {"types":{"f:n":"long","f:old":null}}
@@ -35,6 +35,12 @@ export function addTableWriteRoutes(router: Router, deps: ApiDependencies): void
     }
     await saveColumnTypes(admin, name, types);
   });
+  router.addJson('POST /api/tables/:table/flush', (_, request) =>
+    admin.flush(tableNameOf(request)),
+  );
+  router.addJson('POST /api/tables/:table/compact', (_, request) =>
+    admin.compact(tableNameOf(request), { major: true }),
+  );
 }
 
 function splitsOf(body: Parameters): { SPLITS?: Uint8Array[] } {

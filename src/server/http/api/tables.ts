@@ -1,12 +1,13 @@
 /** The routes that describe tables: their schemas, regions, store files and history. */
 import { mapExistingTables } from '../../../base/model/existing_tables.ts';
+import { readSavedTypes } from '../../../base/model/index.ts';
 import type { FileDescription, RegionDescription } from '../../../base/model/index.ts';
+import { unpackToJson } from '../../../records/index.ts';
 import { given } from './answers.ts';
-import { byteTextOf } from './byte_text.ts';
+import { keyTextOf } from './byte_text.ts';
 import type { ByteText } from './byte_text.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { tableNameOf, textOf } from './request.ts';
-import type { Parameters } from './request.ts';
 import type { Router } from '../router.ts';
 import type { FileJson, HistoryJson, RegionJson } from './shapes.ts';
 
@@ -29,16 +30,19 @@ export function addTableRoutes(router: Router, deps: ApiDependencies): void {
   router.addJson('GET /api/tables/:table', async (_query, request) => {
     const { splits, ...schema } = await admin.describeTable(tableNameOf(request));
     const startKeys = splits.map((key) => Buffer.from(key).toString('base64'));
-    return { ...schema, start_keys: startKeys, server_id: serverId };
+    const { defaults, fields } = readSavedTypes(schema);
+    const packed = [...defaults].filter(([name]) => fields.get(name) === 'msgpack');
+    const json = Object.fromEntries(packed.map(([name, bytes]) => [name, unpackToJson(bytes)]));
+    return { ...schema, start_keys: startKeys, packed_defaults: json, server_id: serverId };
   });
   addStorageRoutes(router, deps);
 }
 
 function addStorageRoutes(router: Router, { connection }: ApiDependencies): void {
   const add = (path: string, describe: (table: string, text: ByteText) => Promise<object>): void =>
-    router.addJson(`GET /api/tables/:table/${path}`, async (_query, request) => {
-      const { name } = await connection.admin.describeTable(tableNameOf(request));
-      return describe(name, byteTextOf(request.query as Parameters));
+    router.addJson(`GET /api/tables/:table/${path}`, async (query, request) => {
+      const table = await connection.admin.describeTable(tableNameOf(request));
+      return describe(table.name, keyTextOf(query, readSavedTypes(table).key));
     });
   add('regions', async (table, text) => ({
     regions: (await connection.regions(table)).map((region) => regionJson(region, text)),

@@ -248,6 +248,7 @@ function filterOf(query: Parameters): TransactionFilter {
     ...(prefix === undefined ? {} : { prefix }),
     ...(limit === undefined ? {} : { limit }),
     ...(after === undefined ? {} : { after }),
+    reversed: flagOf(query, 'reversed'),
   };
 }
 

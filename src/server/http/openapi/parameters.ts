@@ -77,11 +77,13 @@ function rowSchemas(): Record<string, Schema> {
     start: text('Lowest row key, inclusive.'),
     stop: text('Highest row key, exclusive.'),
     ts: decimal('Cell timestamp in milliseconds. Default: the time of the commit.'),
+    typed: flag('Reads add json and deadline. A put encodes fields as `cellar put` does.'),
     types: object('Types by family:qualifier, family or HBASE_ROW_KEY. Null removes one.', {
       additionalProperties: { enum: [...VALUE_TYPES, null] },
     }),
     values: list('The family:qualifier columns whose cells are sent. Default: all.', names),
     versions: integer('Versions of each column at most. Default 1.'),
+    where: list('Conditions as in `cellar scan --where`, such as temp > -5. All must hold.', names),
   };
 }
 
@@ -129,7 +131,7 @@ function changeSchemas(): Record<string, Schema> {
 function transactionSchemas(): Record<string, Schema> {
   return {
     abort_on_error: flag('A refused load aborts the transaction.'),
-    after: decimal('Only transaction ids above this: the next_after of the previous page.'),
+    after: decimal('Only transaction ids beyond this: the next_after of the previous page.'),
     allow_replay: flag('Lets the job write again what its predecessors have committed.'),
     bqual: text('XA branch qualifier, in hex.'),
     by_hand: flag("Writes the decision and the caller to the server's log."),
@@ -157,6 +159,7 @@ function transactionSchemas(): Record<string, Schema> {
     producer: text('Name of the writer, for fencing.'),
     request_id: text('A begin that is repeated with this id returns the first result.'),
     resume: flag('Makes an ended branch active again.'),
+    reversed: flag('Lists the newest first.'),
     run: text('The run, from join.'),
     seq: integer('Number of the load in its transaction; a repeat is ignored.'),
     settled: flag('The restored transactions are all committed.'),

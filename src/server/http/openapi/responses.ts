@@ -101,9 +101,10 @@ function serverSchemas(): Members {
 function tableSchemas(): Members {
   const cell = object(
     { ...all(text, 'family qualifier value'), ...all(decimal, 'ts tso') },
-    { size: number },
+    { size: number, json: text },
   );
   const row = { row: text, cells: list(cell) };
+  const more = { more_cells: number, deadline: text };
   const table = { name: text, enabled: flag };
   const settings = all(anyObject, 'attributes configuration');
   const region = object({
@@ -122,17 +123,15 @@ function tableSchemas(): Members {
     Table: ok({
       ...table,
       ...settings,
+      packed_defaults: anyObject,
       families: list(object({ name: text, ...settings })),
       start_keys: list({ ...text, contentEncoding: 'base64' }),
     }),
     Regions: ok({ regions: list(region) }),
     Files: ok({ files: list(file) }),
     History: ok({ ...all(decimal, 'created_tso oldest_readable_tso'), now_ms: number }),
-    Row: ok(row, { more_cells: number }),
-    Rows: ok(
-      { rows: list(object(row, { more_cells: number })), elapsed_ms: number },
-      all(text, 'next_after as_of'),
-    ),
+    Row: ok(row, more),
+    Rows: ok({ rows: list(object(row, more)), elapsed_ms: number }, all(text, 'next_after as_of')),
     Explanation: ok({ explanation: object({ regions: list(anyObject), totals: anyObject }) }),
     Commit: ok({ tso: decimal }, { hidden: list(text) }),
   };

@@ -1,6 +1,7 @@
 /** Reading and changing rows over HTTP, and what the console shows of a table's storage. */
 import { request } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { codecs, declareTable, orderedKey, withDefault } from '../../../../src/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import { byteTextOf } from '../../../../src/server/http/api/byte_text.ts';
 import { seeded } from '../../../../src/io/index.ts';
@@ -219,10 +220,58 @@ test('with users, reads need a user and changes an administrator', async () => {
   for (const [route, body] of [
     ['put', { row: 'a', cells: { 'f:q': '' } }],
     ['delete', { row: 'a' }],
+    ['flush', {}],
+    ['compact', {}],
   ] as const) {
     expect(await statusOf(route, 'r', body)).toBe(403);
     expect(await statusOf(route, 'a', body, { origin: server.addresses.http })).toBe(200);
   }
+});
+
+test('a bare value is the first part of a key or is refused, and returned keys read back', async () => {
+  const { connection, send } = await served();
+  const fields = { state: withDefault(codecs.text, 'open'), n: codecs.int };
+  const shops = await declareTable(connection, { name: 's', key: orderedKey('bytes'), fields });
+  for (const code of ['8135', '88135']) await shops.put([Buffer.from(code)], { n: code.length });
+  const get = (route: string) => send('GET', `/api/tables/s/${route}`);
+  const [longer] = keysOf(await get('rows?prefix=88135'));
+  expect(keysOf(await get('rows?prefix=88135'))).toEqual(['\\x3888135']);
+  for (const query of ['start=[88135]', `start=${longer}`, 'where=n>4&where=state!=done'])
+    expect(keysOf(await get(`rows?${query}`)), query).toEqual([longer]);
+  expect((await get(`row?row=${longer}`))['cells']).toHaveLength(1);
+  const post = (route: string, body: object) => send('POST', `/api/tables/s/${route}`, body);
+  for (const refused of [
+    ...['rows?start=88135', 'rows?stop=88135', 'row?row=88135', 'explain?row=88135'].map(get),
+    post('delete', { row: '88135' }),
+    post('put', { row: '88135', cells: { 'd:state': 'done' } }),
+    post('cells', { start: '88135' }),
+  ])
+    expect((await refused)['message']).toContain('in brackets, [bytes]');
+  expect(await shops.count({ where: { state: 'open' } })).toBe(2);
+});
+
+test.each(['a!b', 'a#b', '$a', 'a ', 'é', ''])('the token %j stops the start', async (token) => {
+  const auth = { tokens: [{ name: 'job', token }] };
+  await expect(startServer({ auth, http: { port: 0 } })).rejects.toThrow('job could never sign in');
+});
+
+test('transactions are listed in both directions, and their table adds no region', async () => {
+  const { connection, send, url } = await served();
+  for (const label of ['a', 'b', 'c']) {
+    const transaction = connection.transaction({ label });
+    await transaction.begin();
+    if (label !== 'b') await transaction.rollback();
+  }
+  const labels = async (query: string) => {
+    const page = await send('GET', `/api/transaction/list?limit=2&${query}`);
+    const found = (page['transactions'] as { label: string }[]).map(({ label }) => label);
+    return [found.join(''), page['next_after']] as const;
+  };
+  const [first, after] = await labels('reversed=true');
+  const [second] = await labels(`reversed=true&after=${String(after)}`);
+  expect([first, second, (await labels(''))[0]]).toEqual(['cb', 'a', 'ab']);
+  const { length } = await connection.regions();
+  expect(await (await fetch(`${url}/metrics`)).text()).toContain(`\ncellar_regions ${length}\n`);
 });
 
 test('regions, files, history and explain describe the storage', async () => {

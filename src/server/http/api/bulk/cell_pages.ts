@@ -3,11 +3,11 @@
  * region's scanner writes itself. The server keeps no cursor. The header `x-tso` has the read
  * point, and `x-next-start` the `start` of the next page in base64, unless the range has ended.
  */
-import { END, NO_BYTES, WAIT, compareBytes, joinHalves } from '../../../../base/cell/index.ts';
+import { END, WAIT, compareBytes, joinHalves } from '../../../../base/cell/index.ts';
 import type { RegionService } from '../../../../core/engine/index.ts';
 import { yieldToLoop } from '../../../../io/index.ts';
-import { canonicalTableName, normalizeScan } from '../../../../base/model/index.ts';
-import type { ScanSpec } from '../../../../base/model/index.ts';
+import { canonicalTableName, normalizeScan, readSavedTypes } from '../../../../base/model/index.ts';
+import type { KeyText, ScanSpec } from '../../../../base/model/index.ts';
 import { CellBatch } from '../../../../storage/region/index.ts';
 import type { RegionRows } from '../../../../storage/region/index.ts';
 import { HttpRefusal } from '../answers.ts';
@@ -34,10 +34,11 @@ interface Page {
 }
 
 export function addCellPageRoute(router: Router, deps: ApiDependencies): void {
-  const { service, leasedPins, transactions } = deps.connection;
+  const { admin, service, leasedPins, transactions } = deps.connection;
   router.add('POST /api/tables/:table/cells', async (request, reply) => {
     const body = await readParameters(request, transactions.serverId);
-    const spec = specOf(body);
+    const { key } = readSavedTypes(await admin.describeTable(tableNameOf(request)));
+    const spec = specOf(body, key);
     const projection = projectionOf(body);
     return sendRead(deps, reply, BYTES_TYPE, async () => {
       if (spec.asOf !== null) leasedPins.check(spec.asOf);
@@ -52,14 +53,14 @@ export function addCellPageRoute(router: Router, deps: ApiDependencies): void {
   });
 }
 
-function specOf(body: Parameters): ScanSpec {
+function specOf(body: Parameters, key: KeyText | null): ScanSpec {
   const limit = numberOf(body, 'limit');
   if (limit === 0) throw badRequest('limit is at least 1');
   const pin = bigintOf(body, 'pin');
   return normalizeScan({
     ...selectedColumns({ column: body['column'], encoding: body['encoding'] }),
-    start: bytesOf(body, 'start') ?? NO_BYTES,
-    stop: bytesOf(body, 'stop') ?? NO_BYTES,
+    start: bytesOf(body, 'start', key),
+    stop: bytesOf(body, 'stop', key),
     ...(limit === undefined ? {} : { limit }),
     ...(pin === undefined ? {} : { asOf: pin }),
   });

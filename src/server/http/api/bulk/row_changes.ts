@@ -67,7 +67,7 @@ export function addRowChangesRoute(router: Router, deps: ApiDependencies): void 
 function optionsOf(body: Parameters, table: string, signal: AbortSignal): RowFeedOptions {
   const afterTso = bigintOf(body, 'after_tso');
   if (afterTso === undefined) throw badRequest('after_tso is missing: give the TSO of a pin');
-  const after = bytesOf(body, 'after') ?? NO_BYTES;
+  const after = bytesOf(body, 'after', null);
   const { families, columns } = columnsOf(body);
   const isAll = families.length + columns.length === 0;
   const selects = (cell: ChangeCell): boolean =>
