@@ -14,12 +14,13 @@
  * keeps apart what happened at once.
  */
 import type { CellInput, ColumnTypes, FamilySpec, Operation } from '../../base/model/index.ts';
+import { numberBytes } from '../../base/model/index.ts';
 import { geohash } from './geohash.ts';
 
 /** The demo's table. */
 export const DEMO_TABLE = 'quakes';
-/** The console's view of the README's picture: an area, and the versions of its magnitude. */
-export const DEMO_VIEW: string = `#/rows?table=${DEMO_TABLE}&prefix=9qbs&row=9qbs`;
+/** The view of the README's picture: the page of an area. A prefix would narrow the first filter. */
+export const DEMO_VIEW: string = `#/rows?table=${DEMO_TABLE}&after=9qbr~&row=9qbs`;
 /** Row that says where the set is from; it is written last, so its presence means that all is there. */
 export const SOURCE_ROW = '~source';
 /** Versions of an area's columns, hence latest quakes that an area's row remembers. */
@@ -35,10 +36,14 @@ export const DEMO_FAMILIES: readonly FamilySpec[] = [
   { name: 'feed', VERSIONS: 1, TTL: FEED_TTL_SECONDS },
 ];
 
+/** Numbers are stored as doubles, because a filter would compare text byte by byte. */
+const NUMBERS = 'mag latestMag lat lon depth nst gap rms dmin';
 export const DEMO_TYPES: ColumnTypes = new Map([
   ['event', 'text'],
   ['feed', 'text'],
   ['feed:felt', 'long'],
+  ...NUMBERS.split(' ').map((name) => [`event:${name}`, 'double'] as const),
+  ...['sig', 'cdi', 'mmi', 'tsunami'].map((name) => [`feed:${name}`, 'double'] as const),
 ]);
 
 /** Properties that go to `event`, stamped with the time of the quake. */
@@ -134,9 +139,9 @@ export function sourceCells(set: DemoSet): CellInput[] {
 
 function quakeCells(quake: Quake): CellInput[] {
   const cells: CellInput[] = [
-    { family: 'event', qualifier: 'lat', value: String(quake.latitude), ts: quake.timeMs },
-    { family: 'event', qualifier: 'lon', value: String(quake.longitude), ts: quake.timeMs },
-    { family: 'event', qualifier: 'depth', value: String(quake.depthKm), ts: quake.timeMs },
+    { family: 'event', qualifier: 'lat', value: double(quake.latitude), ts: quake.timeMs },
+    { family: 'event', qualifier: 'lon', value: double(quake.longitude), ts: quake.timeMs },
+    { family: 'event', qualifier: 'depth', value: double(quake.depthKm), ts: quake.timeMs },
     // Two versions: the quake, and what its record had become when the feed was read.
     { family: 'event', qualifier: 'status', value: 'occurred', ts: quake.timeMs },
   ];
@@ -161,18 +166,22 @@ function addCells(
   for (const name of names) {
     const value = quake.properties[name];
     if (typeof value !== 'string' && typeof value !== 'number') continue; // null: not known.
-    const cell = { family, qualifier: name, value: String(value) };
+    const stored = typeof value === 'number' ? double(value) : value;
+    const cell = { family, qualifier: name, value: stored };
     cells.push(ts === undefined ? cell : { ...cell, ts });
   }
 }
 
+/** The magnitude has a name of its own, so that a filter on `mag` finds only quakes. */
 function areaCells(quake: Quake, row: string): CellInput[] {
-  const cells: CellInput[] = [
-    { family: 'event', qualifier: 'latest', value: row, ts: quake.timeMs },
-  ];
-  addCells(cells, quake, 'event', ['mag', 'place'], quake.timeMs);
+  const { mag, place } = quake.properties;
+  const properties = { latest: row, latestMag: mag, place };
+  const cells: CellInput[] = [];
+  addCells(cells, { ...quake, properties }, 'event', Object.keys(properties), quake.timeMs);
   return cells;
 }
+
+const double = (value: number): Uint8Array => numberBytes(value, 'double');
 
 function record(value: unknown, where: string): Record<string, unknown> {
   if (typeof value !== 'object' || value === null) throw new TypeError(`${where} is not an object`);

@@ -73,11 +73,11 @@ test('loading, once; versions and timestamps are those of the feed', async () =>
     [1517966996303n, 'automatic'],
     [1517966773840n, 'occurred'],
   ]);
-  expect(quake!.text('event:mag')).toBe('2');
+  expect(Buffer.from(quake!.value('event:mag')!).readDoubleBE()).toBe(2);
   expect(quake!.has('feed:sig')).toBe(true);
   expect(quake!.has('feed:felt')).toBe(false);
 
-  const area = await table.get('9qbs', { columns: ['event:mag'], versions: 100 });
+  const area = await table.get('9qbs', { columns: ['event:latestMag'], versions: 100 });
   const latest = parseQuakes(text())
     .quakes.filter((found) => areaOf(found) === '9qbs')
     .sort((a, b) => b.timeMs - a.timeMs)
