@@ -24,9 +24,11 @@ const PAGES: Readonly<Record<string, string>> = {
 
 export function App(): JSX.Element {
   const route = useRoute();
-  const { data, error, reload } = useApi<StatusJson>('status', 1000);
-  const isSignedOut = error?.status === 401;
-  const status = isSignedOut ? null : data;
+  const { data: status, error, reload } = useApi<StatusJson>('status', 1000);
+  // An outage does not take the form away.
+  const wasRefused = useRef(false);
+  wasRefused.current = status === null && (wasRefused.current || error?.status === 401);
+  const signedIn = (): void => (main.current!.focus(), reload());
   const samples = useSamples(status);
   const main = useRef<HTMLElement>(null);
   const isKnown = Object.hasOwn(PAGES, route.page);
@@ -59,12 +61,12 @@ export function App(): JSX.Element {
         </div>
       </header>
       <main ref={main} tabIndex={-1}>
-        {isSignedOut ? <SignIn onSignedIn={reload} /> : <Problem error={error} />}
+        {wasRefused.current ? <SignIn onSignedIn={signedIn} /> : <Problem error={error} />}
         {status?.problems.map((message) => (
           <Problem key={message} error={{ message }} />
         ))}
         {status !== null && route.page === 'overview' && (
-          <Overview status={status} samples={samples} />
+          <Overview status={status} samples={samples} isOffline={error !== null} />
         )}
         {status !== null && route.page === 'transactions' && (
           <Transactions status={status} parameters={route.parameters} />
@@ -115,8 +117,9 @@ function Health({ status, isOffline }: { status: StatusJson; isOffline: boolean 
 
 /** Shows a page that is about one table: the one in the URL, or the first. */
 function TablePage(props: { route: Route; tableCount: number; isAdmin: boolean }): JSX.Element {
-  const { route, tableCount, isAdmin } = props;
-  const { data, error, reload } = useApi<{ tables: { name: string }[] }>('tables', 0, tableCount);
+  const { route, tableCount: count, isAdmin } = props;
+  // The count stays the same if one table is dropped and another created, so this also polls.
+  const { data, error, reload } = useApi<{ tables: { name: string }[] }>('tables', 3000, count);
   if (data === null) return <Problem error={error} />;
   const names = data.tables.map(({ name }) => name);
   const table = route.parameters['table'] ?? names[0];
@@ -139,7 +142,9 @@ function TablePage(props: { route: Route; tableCount: number; isAdmin: boolean }
   if (route.page === 'tables') {
     return <Tables table={table} names={names} isAdmin={isAdmin} onCreated={reload} />;
   }
+  // A table that was dropped loses its rows at once.
+  const key = `${table} ${names.includes(table)}`;
   return (
-    <Rows key={table} table={table} names={names} parameters={route.parameters} isAdmin={isAdmin} />
+    <Rows key={key} table={table} names={names} parameters={route.parameters} isAdmin={isAdmin} />
   );
 }

@@ -6,8 +6,8 @@ const CREDENTIALS = 'cellar.authorization';
 /** The status is polled for the badge, which must show an outage within seconds. */
 const STATUS_LIMIT_MS = 5000;
 const LIMIT_MS = 20_000;
-/** A filter may have to read a whole table for one page. */
-const SCAN_LIMIT_MS = 600_000;
+/** A filter may have to read a whole table for one page, and a compaction rewrites it. */
+const LONG_LIMIT_MS = 600_000;
 const RETRY_MS = 1000;
 /** No response, or that of a proxy or a server that cannot serve for now. */
 const OUTAGES = [0, 502, 503, 504];
@@ -49,8 +49,9 @@ export const tablePath = (table: string, route: string = '', query: Query = {}):
 export async function call<T>(path: string, body?: object, signal?: AbortSignal): Promise<T> {
   const authorization = sessionStorage.getItem(CREDENTIALS);
   const isScan = /^tables\/[^/]+\/(?:rows|explain)\?/.test(path);
+  const isLong = isScan || /^tables\/[^/]+\/(?:flush|compact)$/.test(path);
   const limit = AbortSignal.timeout(
-    isScan ? SCAN_LIMIT_MS : path === 'status' ? STATUS_LIMIT_MS : LIMIT_MS,
+    isLong ? LONG_LIMIT_MS : path === 'status' ? STATUS_LIMIT_MS : LIMIT_MS,
   );
   let response: Response;
   let json: { message?: string } | null;
@@ -100,8 +101,10 @@ export async function sendChange<T>(
   }
 }
 
+const isSame = (a: object, b: object): boolean => JSON.stringify(a) === JSON.stringify(b);
+
 export interface Loaded<T> {
-  /** The latest result. It stays while the next one loads, and after an error. */
+  /** The latest result. It stays while the next one loads, and during an outage. */
   readonly data: T | null;
   readonly error: ApiError | null;
   readonly isLoading: boolean;
@@ -134,10 +137,14 @@ export function useApi<T>(
       let waitMs = everyMs;
       try {
         const data = await call<T>(path, undefined, signal);
-        if (!signal.aborted) setState({ key, data, error: null });
+        const next = { key, data, error: null };
+        // A poll that finds no change must not render a large page again.
+        if (!signal.aborted) setState((old) => (everyMs > 0 && isSame(old, next) ? old : next));
       } catch (error) {
-        if (!signal.aborted) setState(({ data }) => ({ key, data, error: error as ApiError }));
-        if (OUTAGES.includes((error as ApiError).status)) waitMs = RETRY_MS;
+        const isOutage = OUTAGES.includes((error as ApiError).status);
+        if (isOutage) waitMs = RETRY_MS;
+        if (!signal.aborted)
+          setState(({ data }) => ({ key, data: isOutage ? data : null, error: error as ApiError }));
       }
       if (waitMs > 0 && !signal.aborted) again(waitMs);
     };

@@ -31,7 +31,7 @@ export function visibleKey(key: string): string {
 
 /** Returns a row key by its parts if the table has such a key, and otherwise as `visibleKey`. */
 export const visibleRow = (row: string, key: KeyText | null): string =>
-  key?.showOr(unescapedBytes(row), visibleKey(row)) ?? visibleKey(row);
+  key?.show(unescapedBytes(row)) ?? visibleKey(row);
 
 /** Returns a value with what cannot be seen at its ends as `\xNN`. */
 export const visibleValue = (text: string): string => text.replace(UNSEEN_ENDS, escapeAll);

@@ -57,6 +57,8 @@ export function List<T>(props: {
   items: readonly T[];
   columns: readonly Column<T>[];
   empty?: string;
+  /** Needed if rows have controls, so that the focus does not pass to another item. */
+  keyOf?: (item: T) => string;
 }): JSX.Element {
   const { label, items, columns } = props;
   const [shown, setShown] = useState(LIST_STEP);
@@ -75,8 +77,8 @@ export function List<T>(props: {
             </tr>
           </thead>
           <tbody>
-            {items.slice(0, shown).map((item) => (
-              <tr>
+            {items.slice(0, shown).map((item, index) => (
+              <tr key={props.keyOf?.(item) ?? index}>
                 {columns.map((column) => (
                   <td class={column.class}>{column.cell(item)}</td>
                 ))}

@@ -13,8 +13,13 @@ const DURABILITIES: Readonly<Record<string, string>> = {
   FSYNC_WAL: 'A commit is on the disk before its response.',
 };
 
-export function Overview(props: { status: StatusJson; samples: readonly Sample[] }): JSX.Element {
-  const { status, samples } = props;
+interface Props {
+  readonly status: StatusJson;
+  readonly samples: readonly Sample[];
+  readonly isOffline: boolean;
+}
+
+export function Overview({ status, samples, isOffline }: Props): JSX.Element {
   const { memory, requests } = status;
   const chart = (
     title: string,
@@ -31,7 +36,10 @@ export function Overview(props: { status: StatusJson; samples: readonly Sample[]
         format={format}
         timesMs={samples.map(({ timeMs }) => timeMs)}
         lines={Object.fromEntries(
-          Object.entries(lines).map(([name, key]) => [name, samples.map((sample) => sample[key])]),
+          Object.entries(lines).map(([name, key]) => [
+            name,
+            samples.map((sample) => sample[key] ?? null),
+          ]),
         )}
       />
     </Card>
@@ -40,7 +48,7 @@ export function Overview(props: { status: StatusJson; samples: readonly Sample[]
     <>
       <h1>Overview</h1>
       <div class="cards">
-        <Store status={status} />
+        <Store status={status} isOffline={isOffline} />
         <Durability status={status} />
         <Card title="Memory" aside={`process ${size(memory.resident_bytes)}`}>
           <Budget
@@ -82,10 +90,11 @@ export function Overview(props: { status: StatusJson; samples: readonly Sample[]
   );
 }
 
-function Store({ status }: { status: StatusJson }): JSX.Element {
+function Store({ status, isOffline }: { status: StatusJson; isOffline: boolean }): JSX.Element {
   const { counters, transactions } = status;
+  const state = status.writable ? 'accepts writes' : 'read-only';
   return (
-    <Card title="Store" aside={status.writable ? 'accepts writes' : 'read-only'}>
+    <Card title="Store" aside={isOffline ? 'state unknown' : state}>
       <p class="figure">
         {plural(status.tables, 'table')}, {plural(status.regions, 'region')}
       </p>

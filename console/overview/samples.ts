@@ -3,18 +3,23 @@ import { useMemo, useRef } from 'preact/hooks';
 import type { StatusJson } from '../../src/server/http/api/shapes.ts';
 
 const SPAN_MS = 120_000;
+/** Polls come every second. Nothing is known about a longer time between two of them. */
+const GAP_MS = 4000;
 
-/** Requests and commits are per second; flushes and compactions are since the sample before. */
+/**
+ * Requests and commits are per second; flushes and compactions are since the sample before. A sample
+ * with only a time is a gap.
+ */
 export interface Sample {
   readonly timeMs: number;
-  readonly rpc: number;
-  readonly http: number;
-  readonly commits: number;
-  readonly flushes: number;
-  readonly compactions: number;
+  readonly rpc?: number;
+  readonly http?: number;
+  readonly commits?: number;
+  readonly flushes?: number;
+  readonly compactions?: number;
   /** Null without requests. */
-  readonly p50Ms: number | null;
-  readonly p99Ms: number | null;
+  readonly p50Ms?: number | null;
+  readonly p99Ms?: number | null;
 }
 
 /** Returns the samples of the last `SPAN_MS`, oldest first. */
@@ -34,6 +39,7 @@ export function useSamples(status: StatusJson | null): readonly Sample[] {
 }
 
 function sampleBetween(before: StatusJson, now: StatusJson): Sample {
+  if (now.now_ms - before.now_ms > GAP_MS) return { timeMs: now.now_ms };
   const seconds = (now.now_ms - before.now_ms) / 1000;
   // Counters start again at zero when the server restarts.
   const growth = (read: (status: StatusJson) => number | undefined): number =>

@@ -1,13 +1,15 @@
 /** A dialog that builds a filter from conditions on columns, and shows the filter's text. */
 import type { JSX } from 'preact';
 import { useId } from 'preact/hooks';
+import { findQualified } from '../../src/base/model/saved_types/attribute.ts';
 import { VALUE_TYPES } from '../../src/base/model/saved_types/values.ts';
 import type { ValueType } from '../../src/base/model/saved_types/values.ts';
 import type { RowJson } from '../../src/server/http/api/shapes.ts';
 import { Choice, Dialog, Field, Select } from '../common/widgets.tsx';
-import { filterText, noteOn, operatorsOf } from './conditions.ts';
+import { filterText, noteOn, operatorsOf, whereText } from './conditions.ts';
 import type { Condition } from './conditions.ts';
 import { columnsOf } from './grid.tsx';
+import { declaredTypeOf } from './fields.ts';
 import { columnOf, inputHint, typeOfValue } from './values.ts';
 import type { View } from './view.ts';
 
@@ -25,7 +27,7 @@ interface Props {
   readonly rows: readonly RowJson[];
   readonly draft: Draft;
   readonly onDraft: (draft: Draft) => void;
-  readonly onUse: (filter: string) => void;
+  readonly onUse: (filter: string, tested: readonly string[]) => void;
   readonly onClose: () => void;
 }
 
@@ -34,7 +36,16 @@ export function FilterBuilder({ view, rows, draft, onDraft, onUse, onClose }: Pr
   const list = useId();
   const known = [...columnsOf(rows), ...[...view.types.keys()].filter((one) => one.includes(':'))];
   const set = (next: readonly Condition[]): void => onDraft({ match, conditions: next });
-  const use = async (): Promise<void> => onUse(filterText(conditions, match));
+  // Only a `where` knows the defaults of a declaration.
+  const isWhere = view.saved.isDeclared;
+  const resolve = (word: string): string => {
+    const found = findQualified(word, [...new Set(known)]);
+    return found.length === 1 ? found[0]! : word;
+  };
+  const resolved = conditions.map((one) => ({ ...one, column: resolve(one.column) }));
+  const build = (): string => (isWhere ? whereText(conditions) : filterText(resolved, match));
+  const use = async (): Promise<void> =>
+    onUse(build(), isWhere ? [] : resolved.map(({ column }) => column));
   return (
     <Dialog title="Build a filter" action="Use filter" isWide onSubmit={use} onClose={onClose}>
       <datalist id={list}>
@@ -48,7 +59,8 @@ export function FilterBuilder({ view, rows, draft, onDraft, onUse, onClose }: Pr
           number={index + 1}
           condition={condition}
           list={list}
-          typeOf={(column) => likelyType(view, rows, column)}
+          isWhere={isWhere}
+          typeOf={(column) => likelyType(view, rows, resolve(column))}
           onChange={(next) => set(conditions.with(index, next))}
           onRemove={conditions.length > 1 ? () => set(conditions.toSpliced(index, 1)) : null}
         />
@@ -57,7 +69,7 @@ export function FilterBuilder({ view, rows, draft, onDraft, onUse, onClose }: Pr
         <button type="button" onClick={() => set([...conditions, BLANK])}>
           Add a condition
         </button>
-        {conditions.length > 1 && (
+        {conditions.length > 1 && !isWhere && (
           <Choice
             label="Rows must satisfy"
             value={match}
@@ -67,27 +79,29 @@ export function FilterBuilder({ view, rows, draft, onDraft, onUse, onClose }: Pr
         )}
       </div>
       <output class="code" aria-label="Filter text">
-        {previewOf(draft)}
+        {previewOf(conditions, build)}
       </output>
       <p class="muted">
-        This replaces the scan's filter. A row that lacks a column does not satisfy its condition.
+        This replaces the scan's filter. A row that lacks a column does not satisfy its condition
+        {isWhere && ', unless the default does'}.
       </p>
     </Dialog>
   );
 }
 
-function previewOf({ conditions, match }: Draft): string {
+function previewOf(conditions: readonly Condition[], build: () => string): string {
   if (conditions.some(({ column }) => column === '')) return 'Name a column for each condition.';
   try {
-    return filterText(conditions, match);
+    return build();
   } catch (error) {
     return (error as RangeError).message;
   }
 }
 
-/** Returns the column's format, or without one the type of its first cell on the page. */
+/** Returns the column's declared type or format, or else the type of its first cell on the page. */
 function likelyType(view: View, rows: readonly RowJson[], column: string): ValueType {
-  const format = view.formatOf(column);
+  const declared = declaredTypeOf(view.saved, column);
+  const format = declared === 'msgpack' ? 'json' : (declared ?? view.formatOf(column));
   if (format !== 'auto') return format;
   const cell = rows.flatMap(({ cells }) => cells).find((one) => columnOf(one) === column);
   return cell === undefined ? 'text' : typeOfValue(cell.value, format);
@@ -97,6 +111,7 @@ function ConditionRow(props: {
   number: number;
   condition: Condition;
   list: string;
+  isWhere: boolean;
   typeOf: (column: string) => ValueType;
   onChange: (condition: Condition) => void;
   onRemove: (() => void) | null;
@@ -104,31 +119,33 @@ function ConditionRow(props: {
   const { column, type, operator, value } = props.condition;
   const change = (part: Partial<Condition>): void => {
     const next = { ...props.condition, ...part };
-    const isOffered = operatorsOf(next.type).includes(next.operator);
+    const isOffered = operatorsOf(next.type, props.isWhere).includes(next.operator);
     props.onChange(isOffered ? next : { ...next, operator: '=' });
   };
-  const note = noteOn(props.condition);
+  const note = props.isWhere && type !== 'text' ? null : noteOn(props.condition);
   return (
     <div class="form-row" role="group" aria-label={`Condition ${props.number}`}>
       <Field
         label="Column"
         name="column"
         value={column}
-        hint="family:qualifier"
+        hint={props.isWhere ? 'a field' : 'family:qualifier'}
         list={props.list}
         required
         onInput={(next) => change({ column: next, type: props.typeOf(next) })}
       />
-      <Select
-        label="Type"
-        value={type}
-        options={VALUE_TYPES}
-        onChange={(next) => change({ type: next })}
-      />
+      {!props.isWhere && (
+        <Select
+          label="Type"
+          value={type}
+          options={VALUE_TYPES}
+          onChange={(next) => change({ type: next })}
+        />
+      )}
       <Select
         label="Operator"
         value={operator}
-        options={operatorsOf(type)}
+        options={operatorsOf(type, props.isWhere)}
         onChange={(next) => change({ operator: next })}
       />
       <Field

@@ -1,4 +1,4 @@
-/** Turns conditions on columns into HBase's filter language. */
+/** Turns conditions on columns into HBase's filter language, or into those of `--where`. */
 import { toStringBinary, unescapedBytes } from '../../src/base/cell/string_binary.ts';
 import { ORDERS, isOrder, rangesOf } from '../../src/base/model/saved_types/comparisons.ts';
 import type { Relation } from '../../src/base/model/saved_types/comparisons.ts';
@@ -23,10 +23,33 @@ export interface Condition {
 /** A comparison with bytes, in the API's text. */
 type Test = readonly [operator: Relation, value: string, comparator?: string];
 
-export function operatorsOf(type: ValueType): readonly Operator[] {
-  if (type === 'boolean') return ['=', '!='];
+const JSON_STRING = /"(?:[^"\\]|\\.)*"/g;
+
+/** Returns the conditions that `and` joins in a text, or null if it is in HBase's language. */
+export function splitWhere(text: string): string[] | null {
+  if (/^[^"]*Filter\s*\(/i.test(text)) return null;
+  const masked = text.replace(JSON_STRING, ({ length }) => '_'.repeat(length));
+  const parts = masked.matchAll(/(?:^|\sand\s)(.*?)(?=\sand\s|$)/dgis);
+  return Array.from(parts, ({ indices }) => text.slice(...indices![1]!).trim()).filter(Boolean);
+}
+
+/** Returns the conditions as a text for `splitWhere`. */
+export function whereText(conditions: readonly Condition[]): string {
+  const terms = conditions.map(({ column, type, operator, value }) => {
+    const operand =
+      sizeOfType(type) !== null ? value.trim() : type === 'hex' ? value.replace(/\s/g, '') : value;
+    const isBare = type === 'json' || /^[\w.:+-]+$/.test(operand);
+    const relation = operator === 'starts with' ? '^=' : operator;
+    return `${column.includes(':') ? column.replaceAll(' ', '\\x20') : column} ${relation} ${isBare ? operand : JSON.stringify(operand)}`;
+  });
+  return terms.join(' and ');
+}
+
+/** `isWhere`: only those that `whereText` can write. */
+export function operatorsOf(type: ValueType, isWhere: boolean): readonly Operator[] {
+  if (type === 'boolean' || (isWhere && type === 'json')) return ['=', '!='];
   if (isNumberType(type) || type === 'date') return ['=', '!=', ...ORDERS];
-  if (type === 'hex' || type === 'binary') return ['=', '!=', ...ORDERS, 'starts with'];
+  if (isWhere || type === 'hex' || type === 'binary') return ['=', '!=', ...ORDERS, 'starts with'];
   return ['=', '!=', ...ORDERS, 'starts with', 'contains', 'matches'];
 }
 

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { unescapedBytes } from '../../src/base/cell/string_binary.ts';
-import { hasCodecs } from '../../src/base/model/saved_types/attribute.ts';
+import { canonicalName, hasCodecs } from '../../src/base/model/saved_types/attribute.ts';
 import { TypedText } from '../../src/base/model/saved_types/typed_text.ts';
 import type { RowJson, RowsJson } from '../../src/server/http/api/shapes.ts';
 import { call, tablePath } from '../common/api.ts';
@@ -16,13 +16,13 @@ import {
   jsonLines,
   typedCsvLines,
   typedJsonLines,
-  typedRow,
+  toRecords,
 } from './result_file.ts';
 import { typeOfValue } from './values.ts';
-import { readCell, scanOf } from './view.ts';
+import { readCell, scanOf, selectedOf } from './view.ts';
 import type { View } from './view.ts';
 
-const PAGE_ROWS = 1000;
+export const PAGE_ROWS_MAX = 1000;
 /** The tab holds the whole result, at several times this size. */
 const RESULT_BYTES_MAX = 128 * 1024 * 1024;
 const CELL_OVERHEAD_BYTES = 16;
@@ -68,7 +68,7 @@ export function DownloadDialog({
   const download = async (_: FormValues, signal: AbortSignal): Promise<void> => {
     const rows: RowJson[] = [];
     let bytes = 0;
-    for await (const page of pagesOf(view, signal)) {
+    for await (const page of pagesOf(view, form === 'Records', signal)) {
       for (const row of page.rows) {
         rows.push(row);
         bytes += row.row.length;
@@ -84,12 +84,12 @@ export function DownloadDialog({
     }
     if (signal.aborted) return;
     const { extension, ofCells, ofRecords } = FILES[kind];
-    const text = new TypedText(view.saved);
-    const isWhole = !view.parameters['columns'] && !view.parameters['filter'];
+    const selected = selectedOf(view).map(canonicalName);
+    const isWhole = selected.length === 0 && !('filter' in scanOf(view));
     const lines =
       form === 'Cells'
         ? ofCells(rows.map((row) => fileRow(row, view.formatOf)))
-        : ofRecords(rows.map((row) => typedRow(row, text, isWhole)));
+        : ofRecords(toRecords(rows, view, isWhole), new TypedText(view.saved).namesOf(selected));
     saveFile(view.table, extension, lines);
   };
   return (
@@ -111,9 +111,19 @@ export function DownloadDialog({
 }
 
 /** Yields all pages of the view's scan, with whole values, as of one time. Throws ApiError. */
-async function* pagesOf(view: View, signal: AbortSignal): AsyncGenerator<RowsJson> {
+async function* pagesOf(
+  view: View,
+  isTyped: boolean,
+  signal: AbortSignal,
+): AsyncGenerator<RowsJson> {
   const read = (query: Query): Promise<RowsJson> => {
-    const scan = { ...scanOf(view), after: '', limit: PAGE_ROWS, ...query };
+    const scan = {
+      ...scanOf(view),
+      after: '',
+      limit: PAGE_ROWS_MAX,
+      typed: String(isTyped),
+      ...query,
+    };
     return call(tablePath(view.table, '/rows', scan), undefined, signal);
   };
   let page = await read({});

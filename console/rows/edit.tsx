@@ -1,10 +1,11 @@
 /** The dialogs with which an administrator puts and deletes. */
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { unescapedBytes } from '../../src/base/cell/string_binary.ts';
+import { escapeBytes, unescapedBytes } from '../../src/base/cell/string_binary.ts';
 import {
   canonicalName,
-  fixedTypeOf,
+  columnOfWord,
+  familyOfName,
   typeOfColumn,
 } from '../../src/base/model/saved_types/attribute.ts';
 import {
@@ -14,14 +15,15 @@ import {
   sizeOfType,
 } from '../../src/base/model/saved_types/values.ts';
 import type { ValueType } from '../../src/base/model/saved_types/values.ts';
-import type { CellJson } from '../../src/server/http/api/shapes.ts';
-import { sendChange, tablePath } from '../common/api.ts';
+import type { CellJson, RowJson } from '../../src/server/http/api/shapes.ts';
+import { call, sendChange, tablePath } from '../common/api.ts';
 import { plural, size, tsoMs } from '../common/format.ts';
 import { visibleKey, visibleRow } from '../common/keys.ts';
 import { Choice, Dialog, Field } from '../common/widgets.tsx';
 import type { FormValues } from '../common/widgets.tsx';
 import { findNeighbour } from './grid.tsx';
-import { encodeInput, inputHint, inputText, typeOfValue } from './values.ts';
+import { declaredTypeOf, isDeadline, type DeclaredType } from './fields.ts';
+import { columnParameter, encodeInput, inputHint, inputText, typeOfValue } from './values.ts';
 import { parseRow, readCell } from './view.ts';
 import type { Edit, View } from './view.ts';
 
@@ -46,6 +48,15 @@ function Delete({ view, edit: { row, column }, onDone, onClose }: Props<'delete'
   const remove = async (_: FormValues, signal: AbortSignal): Promise<void> => {
     const body = column === undefined ? { row } : { row, columns: [column] };
     await sendChange(tablePath(view.table, '/delete'), body, signal);
+    const query = { row, column: column && columnParameter(column), max_value_bytes: 0 };
+    const left = await call<RowJson>(tablePath(view.table, '/row', query), undefined, signal);
+    if (left.cells.length > 0) {
+      onDone();
+      throw new Error(
+        `The ${column === undefined ? 'row' : 'column'} stays, because a cell has a later timestamp ` +
+          'than the delete. Remove that cell with cellar delete --one-version.',
+      );
+    }
     successor.current =
       column === undefined ? findNeighbour() : document.querySelector<HTMLElement>('.panel');
     if (column === undefined) view.change({ row: '', column: '' }, true);
@@ -70,8 +81,6 @@ function Delete({ view, edit: { row, column }, onDone, onClose }: Props<'delete'
 /** Returns the type in which a cell is edited, or in which a column gets a new cell. */
 function typeToKeep(view: View, column: string, cell: CellJson | undefined): ValueType {
   const shown = view.formatOf(column);
-  const fixed = fixedTypeOf(view.saved, canonicalName(column));
-  if (fixed !== undefined && shown !== 'hex' && shown !== 'binary') return fixed;
   // Showing all columns as text must not turn a number into text.
   const recorded = typeOfColumn(view.types, canonicalName(column));
   const format = shown === 'text' ? (recorded ?? 'auto') : shown;
@@ -81,41 +90,49 @@ function typeToKeep(view: View, column: string, cell: CellJson | undefined): Val
 
 const isBytes = (type: ValueType): boolean => type === 'hex' || type === 'binary';
 
+/** Returns the text of a MessagePack field: JSON, or bytes if that cannot express it. */
+const packedText = (cell: CellJson | undefined, type: DeclaredType | undefined): string | null =>
+  cell && type === 'msgpack' ? (cell.json ?? escapeBytes(unescapedBytes(cell.value))) : null;
+
+/** Returns input as the server takes it with `typed`, which encodes it as `cellar put` does. */
+const fieldInput = (text: string, type: DeclaredType): string =>
+  type === 'json' ? encodeInput(text, type) : type === 'hex' ? text.replace(/\s/g, '') : text;
+
 function Put({ view, edit, onDone, onClose }: Props<'put'>): JSX.Element {
   const editedRow = visibleRow(edit.row ?? '', view.key);
   const [row, setRow] = useState(editedRow);
-  const [column, setColumn] = useState(visibleKey(edit.column ?? ''));
+  const [word, setWord] = useState(visibleKey(edit.column ?? ''));
+  const column = tryColumn(view, word);
   const { found, setFound, lookUp } = useStoredCell(view, row, column, edit.cell);
-  const stored = edit.cell?.size === undefined ? edit.cell?.value : undefined;
+  const cell = edit.cell?.size === undefined ? edit.cell : undefined;
   const [chosen, setChosen] = useState<ValueType | null>(null);
   // The view knows the edited column by the API's spelling.
-  const name = column === visibleKey(edit.column ?? '') ? (edit.column ?? '') : column;
-  const type = chosen ?? typeToKeep(view, name, found);
+  const name = word === visibleKey(edit.column ?? '') ? (edit.column ?? '') : column;
+  const declared = declaredTypeOf(view.saved, name);
+  const type =
+    declared === 'msgpack' ? 'json' : (declared ?? chosen ?? typeToKeep(view, name, found));
   const offered = (as: ValueType): string | null =>
-    stored !== undefined && fitsType(unescapedBytes(stored), as) ? inputText(stored, as) : null;
-  const [text, setText] = useState(() => offered(type) ?? '');
+    cell && fitsType(unescapedBytes(cell.value), as) ? inputText(cell.value, as) : null;
+  const [text, setText] = useState(() => packedText(cell, declared) ?? offered(type) ?? '');
+  const hint = view.saved.isDeclared ? 'a field' : 'family:qualifier';
   const choose = (next: ValueType): void => {
     // To and from bytes, an untouched value is the same cell in another notation.
     if (text === offered(type) && (isBytes(type) || isBytes(next))) setText(offered(next) ?? text);
     setChosen(next);
   };
   const put = async (_: FormValues, signal: AbortSignal): Promise<void> => {
-    const key = parseRowToWrite(view, row, column);
+    const key = parseRow(row, view.key);
     // The look-up above may be under way still.
     const old = column.includes(':') ? await lookUp(signal) : undefined;
     setFound(old);
+    requireKnown(view, columnOfWord(view.schema, word), old);
     const as = chosen ?? typeToKeep(view, name, old);
-    if (chosen === null && as === 'binary' && old !== undefined && DECIMAL.test(text.trim())) {
+    if (!declared && !chosen && as === 'binary' && old && DECIMAL.test(text.trim()))
       throw new Error(`The cell is binary, and ${text} would be text. Choose how to store it.`);
-    }
-    requireFieldType(view, column, as);
-    const value = text === offered(as) ? stored! : encodeInput(text, as);
-    await writeCell(
-      view,
-      { row: key, cells: { [column]: value }, edit: row === editedRow },
-      old,
-      signal,
-    );
+    const plain = (): string => (text === offered(as) ? cell!.value : encodeInput(text, as));
+    const cells = { [column]: declared ? fieldInput(text, declared) : plain() };
+    const body = { row: key, cells, typed: declared !== undefined, edit: row === editedRow };
+    await writeCell(view, body, old, signal);
     onDone();
     view.change({ row: row === editedRow ? edit.row! : key, column: name });
   };
@@ -129,15 +146,10 @@ function Put({ view, edit, onDone, onClose }: Props<'put'>): JSX.Element {
         hint={view.key?.name ?? ''}
         required
       />
-      <Field
-        label="Column"
-        name="column"
-        value={column}
-        onInput={setColumn}
-        hint="family:qualifier"
-        required
-      />
-      <Choice label="Store as" value={type} options={VALUE_TYPES} onChange={choose} />
+      <Field label="Column" name="column" value={word} onInput={setWord} hint={hint} required />
+      {declared === undefined && (
+        <Choice label="Store as" value={type} options={VALUE_TYPES} onChange={choose} />
+      )}
       <Field
         label="Value"
         name="value"
@@ -157,7 +169,7 @@ function Put({ view, edit, onDone, onClose }: Props<'put'>): JSX.Element {
 function useStoredCell(view: View, row: string, column: string, first: CellJson | undefined) {
   const [found, setFound] = useState(first);
   const lookUp = async (signal?: AbortSignal): Promise<CellJson | undefined> =>
-    readCell(view, parseRow(row, view.key, 'row'), column, EDIT_BYTES_MAX, signal);
+    readCell(view, parseRow(row, view.key), column, EDIT_BYTES_MAX, signal);
   useEffect(() => {
     let isCurrent = true;
     const show = (cell?: CellJson): void => void (isCurrent && setFound(cell));
@@ -167,22 +179,24 @@ function useStoredCell(view: View, row: string, column: string, first: CellJson 
   return { found, setFound, lookUp };
 }
 
-/** Returns the row as the API takes it. Throws if a typed column would get a key of another form. */
-function parseRowToWrite({ key, types }: View, text: string, column: string): string {
-  const row = parseRow(text, key, 'row');
-  if (!types.has(canonicalName(column)) || key?.show(unescapedBytes(row)) !== null) return row;
-  throw new Error(`Give the parts of the row key in brackets: ${key.name}`);
+/** Returns the column of a word, or the word if it is ambiguous, which `put` then reports. */
+function tryColumn(view: View, word: string): string {
+  try {
+    return columnOfWord(view.schema, word);
+  } catch {
+    return word;
+  }
 }
 
-/**
- * Throws if a declared field would get a value of another type. The server sees only the bytes, and
- * would take the text `many` for an int.
- */
-function requireFieldType(view: View, column: string, type: ValueType): void {
-  const fixed = fixedTypeOf(view.saved, canonicalName(column));
-  if (fixed === undefined || type === fixed || isBytes(type)) return;
-  if (sizeOfType(fixed) === null && sizeOfType(type) === null) return;
-  throw new Error(`The table declares ${column} as ${fixed}. Store the value as ${fixed}.`);
+/** Throws for a column that the program of a declared table would not see, unless the cell exists. */
+function requireKnown({ saved }: View, column: string, old: CellJson | undefined): void {
+  const name = canonicalName(column);
+  if (isDeadline(saved, name)) throw new Error('To change a deadline, use cellar put --ttl.');
+  const fields = [...saved.fields.keys()];
+  const isKnown = old !== undefined || (name.includes(':') && saved.columns.has(name));
+  const isBesideFields = fields.some((one) => familyOfName(one) === familyOfName(name));
+  if (saved.isDeclared && !isKnown && (isBesideFields || !name.includes(':')))
+    throw new Error(`The table has no field ${column}. Its fields are ${fields.join(', ')}.`);
 }
 
 /** Returns what the user should know before storing a value of this type in place of `cell`. */
@@ -190,8 +204,9 @@ function noteOn(view: View, column: string, cell: CellJson | undefined, type: Va
   if (cell?.size !== undefined) {
     return `The cell has ${size(cell.size)}, too much to edit here. Put replaces all of it.`;
   }
-  const name = canonicalName(column);
-  const recorded = fixedTypeOf(view.saved, name) ?? typeOfColumn(view.types, name);
+  const declared = declaredTypeOf(view.saved, column);
+  if (declared !== undefined) return `The table declares this field as ${declared}.`;
+  const recorded = typeOfColumn(view.types, canonicalName(column));
   if (recorded !== undefined && recorded !== type && !isBytes(type)) {
     return `The table records type ${recorded} for this column.`;
   }
@@ -205,7 +220,7 @@ function noteOn(view: View, column: string, cell: CellJson | undefined, type: Va
 /** Puts a cell. Throws ApiError, and an Error if reads will not return the cell. */
 async function writeCell(
   view: View,
-  body: { row: string; cells: Record<string, string>; edit: boolean },
+  body: { row: string; cells: Record<string, string>; typed: boolean; edit: boolean },
   old: CellJson | undefined,
   signal: AbortSignal,
 ): Promise<void> {

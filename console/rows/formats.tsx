@@ -1,8 +1,12 @@
 /** The format of each column. The URL holds it until an administrator saves it in the table. */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { canonicalName, typeOfColumn } from '../../src/base/model/saved_types/attribute.ts';
-import type { ColumnTypes } from '../../src/base/model/saved_types/attribute.ts';
+import {
+  canonicalName,
+  fieldTypeIn,
+  typeOfColumn,
+} from '../../src/base/model/saved_types/attribute.ts';
+import type { SavedTypes } from '../../src/base/model/saved_types/attribute.ts';
 import { sendChange, tablePath } from '../common/api.ts';
 import { visibleKey } from '../common/keys.ts';
 import type { Parameters } from '../common/route.ts';
@@ -21,14 +25,18 @@ export const commonFormat = (parameters: Parameters): (typeof COMMON_FORMATS)[nu
   COMMON_FORMATS.find((one) => one === parameters['format']) ?? 'by column';
 
 /** Returns the format of a column that has none of its own in the URL. */
-function defaultFormat(parameters: Parameters, types: ColumnTypes, column: string): Format {
-  const common = commonFormat(parameters);
-  return common === 'by column' ? (typeOfColumn(types, canonicalName(column)) ?? 'auto') : common;
+function defaultFormat(parameters: Parameters, saved: SavedTypes, column: string): Format {
+  const [common, name] = [commonFormat(parameters), canonicalName(column)];
+  if (common !== 'by column') return common;
+  // The server sends MessagePack also as JSON.
+  return fieldTypeIn(saved, name) === 'msgpack'
+    ? 'json'
+    : (typeOfColumn(saved.columns, name) ?? 'auto');
 }
 
-export function formatOf(parameters: Parameters, types: ColumnTypes, column: string): Format {
+export function formatOf(parameters: Parameters, saved: SavedTypes, column: string): Format {
   const chosen = FORMATS.find((one) => one === parameters[PREFIX + column]);
-  return chosen ?? defaultFormat(parameters, types, column);
+  return chosen ?? defaultFormat(parameters, saved, column);
 }
 
 export function FormatChoice(props: {
@@ -37,7 +45,7 @@ export function FormatChoice(props: {
   tabIndex?: number;
 }): JSX.Element {
   const { view, column } = props;
-  const usual = defaultFormat(view.parameters, view.types, column);
+  const usual = defaultFormat(view.parameters, view.saved, column);
   return (
     <Select
       class="format"

@@ -3,13 +3,16 @@ import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { unescapedBytes } from '../../src/base/cell/string_binary.ts';
 import { familyOfName } from '../../src/base/model/saved_types/attribute.ts';
+import { parseDeadline } from '../../src/base/model/saved_types/deadline_cell.ts';
+import { shownDeadline } from '../../src/base/model/saved_types/typed_text.ts';
 import { decodeValue } from '../../src/base/model/saved_types/values.ts';
 import type { CellJson, RowJson } from '../../src/server/http/api/shapes.ts';
 import { count } from '../common/format.ts';
 import { distinctKeys, visibleKey } from '../common/keys.ts';
 import { FormatChoice } from './formats.tsx';
+import { splitWhere } from './conditions.ts';
+import { DEFAULT_TS, isDeadline, withDefaults } from './fields.ts';
 import { columnOf, showValue } from './values.ts';
-import type { Format } from './values.ts';
 import type { View } from './view.ts';
 
 const COLUMNS_MAX = 40;
@@ -17,13 +20,19 @@ const MAP_KEYS_MAX = 5;
 /** Filters that pass a row with all its cells, or not at all. */
 const ROW_FILTERS = /\b(?:SingleColumnValue|Prefix|Row|Page|InclusiveStop)Filter\b/g;
 
-export function Value(props: { cell: CellJson; format: Format; hasLines?: boolean }): JSX.Element {
-  const { text, fits } = showValue(props.cell, props.format, props.hasLines);
+export function Value(props: { view: View; cell: CellJson; hasLines?: boolean }): JSX.Element {
+  const { view, cell } = props;
+  const format = view.formatOf(columnOf(cell));
+  const { text, fits } = showValue(cell, format, props.hasLines);
+  const isDate = format === 'auto' && isDeadline(view.saved, columnOf(cell));
+  const deadlineMs = isDate ? parseDeadline(cell.value).deadlineMs : null;
+  if (deadlineMs !== null) return <>{shownDeadline(deadlineMs)}</>;
   if (text === '') return <span class="unfit">(empty)</span>;
+  if (cell.ts === DEFAULT_TS) return <i title="The field's default">{text}</i>;
   return fits ? (
     <>{text}</>
   ) : (
-    <span class="unfit" title={`Not of type ${props.format}, so shown as bytes`}>
+    <span class="unfit" title={`Not of type ${format}, so shown as bytes`}>
       {text}
     </span>
   );
@@ -31,7 +40,6 @@ export function Value(props: { cell: CellJson; format: Format; hasLines?: boolea
 
 interface Layout {
   readonly columns: readonly string[];
-  readonly formats: readonly Format[];
   /** The families of maps, each of which has one column of the grid. */
   readonly maps: readonly string[];
   /** The filter may have left out cells of the rows that it passed. */
@@ -45,10 +53,11 @@ export function Grid({ view, rows }: { view: View; rows: readonly RowJson[] }): 
   const box = useRef<HTMLDivElement>(null);
   useEffect(() => box.current!.scrollTo({ top: 0 }), [after]);
   const { maps } = view.saved;
-  const all = useMemo(
-    () => columnsOf(rows).filter((column) => !maps.has(familyOfName(column))),
-    [rows, maps],
-  );
+  const all = useMemo(() => {
+    const whole = (row: RowJson): RowJson => ({ ...row, cells: withDefaults(view, row) });
+    const shown = view.parameters['columns'] === undefined ? rows.map(whole) : rows;
+    return columnsOf(shown).filter((column) => !maps.has(familyOfName(column)));
+  }, [rows, maps]);
   const keys = useMemo(
     () =>
       distinctKeys(
@@ -60,9 +69,10 @@ export function Grid({ view, rows }: { view: View; rows: readonly RowJson[] }): 
   const columns = all.slice(0, COLUMNS_MAX);
   const layout = {
     columns,
-    formats: columns.map(view.formatOf),
     maps: [...maps.keys()].filter((map) => rows.some((row) => entriesOf(row, map).length > 0)),
-    isFiltered: /Filter\s*\(/.test(filter.replace(/'[^']*'/g, '').replace(ROW_FILTERS, '')),
+    isFiltered:
+      splitWhere(filter) === null &&
+      /Filter\s*\(/.test(filter.replace(/'[^']*'/g, '').replace(ROW_FILTERS, '')),
     hasMore: all.length > COLUMNS_MAX || rows.some((row) => row.more_cells !== undefined),
   };
   const tabStop = rows.find(({ row }) => row === selected) ?? rows[0];
@@ -139,7 +149,7 @@ function GridRow(props: {
 }): JSX.Element {
   const { view, layout } = props;
   const { row, more_cells: cut = 0 } = props.row;
-  const cells = new Map(props.row.cells.map((cell) => [columnOf(cell), cell]));
+  const cells = new Map(withDefaults(view, props.row).map((cell) => [columnOf(cell), cell]));
   const isSelected = row === view.parameters['row'];
   const isUnknown = (column: string): boolean =>
     layout.isFiltered || (cut > 0 && orderOf(column) > orderOf(columnOf(props.row.cells.at(-1)!)));
@@ -158,11 +168,12 @@ function GridRow(props: {
           {props.shownKey}
         </button>
       </th>
-      {layout.columns.map((column, index) => {
-        const cell = cells.get(column);
+      {layout.columns.map((column) => {
+        const found = cells.get(column);
+        const cell = found?.ts === DEFAULT_TS && isUnknown(column) ? undefined : found;
         return (
           <td key={column} onClick={() => view.change({ row, column })}>
-            {cell !== undefined && <Value cell={cell} format={layout.formats[index]!} />}
+            {cell !== undefined && <Value view={view} cell={cell} />}
             {cell === undefined && isUnknown(column) && (
               <span class="unfit" title="This scan did not read the cell. Open it to see.">
                 (not read)

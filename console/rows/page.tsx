@@ -11,19 +11,19 @@ import { currentRoute, linkTo, navigate } from '../common/route.ts';
 import type { Parameters } from '../common/route.ts';
 import { Choice, Empty, Problem } from '../common/widgets.tsx';
 import { AsOfSlider } from './as_of.tsx';
-import { DownloadDialog } from './download.tsx';
+import { DownloadDialog, PAGE_ROWS_MAX } from './download.tsx';
 import { EditDialog } from './edit.tsx';
 import { Explain } from './explain.tsx';
 import { COMMON_FORMATS, ChosenFormats, commonFormat, formatOf } from './formats.tsx';
 import { Grid } from './grid.tsx';
 import { RowPanel } from './row_panel.tsx';
-import { ScanForm } from './scan_form.tsx';
+import { ScanForm, applyScanForm } from './scan_form.tsx';
 import { scanOf } from './view.ts';
 import type { Edit, View } from './view.ts';
 
 const PAGE_SIZES = ['25', '50', '100', '500'];
 /** The grid shows the start of wide rows and long values; the row's panel shows more. */
-const GRID_CUT = { max_cells: 100, max_value_bytes: 200 };
+const GRID_CUT = { max_cells: 100, max_value_bytes: 200, typed: 'true' };
 /** No index can have this name. */
 const BY_KEY = 'row key';
 const NO_RANGE = { prefix: '', start: '', stop: '', after: '', back: '', columns: '' };
@@ -43,26 +43,26 @@ export function Rows(props: Props): JSX.Element {
   const schema = useApi<TableJson>(tablePath(table), 0, version);
   const saved = useMemo(() => readSavedTypes(schema.data), [schema.data]);
   const { columns: types, key } = saved;
-  // Without the types, a prefix would be read as bytes, and cells shown in guessed formats.
-  const hasTypes = schema.data !== null || schema.error !== null;
-  const { scan = null, error = null } = hasTypes ? tryScan({ parameters, key }) : {};
-  const path = scan && tablePath(table, '/rows', { ...scan, ...GRID_CUT });
-  const page = useApi<RowsJson>(path, 0, version);
   const view: View = {
     table,
     parameters,
+    schema: schema.data,
     types,
     saved,
     indexes:
       schema.data === null ? [] : readIndexes(schema.data).filter(({ state }) => state === 'ready'),
     key,
-    formatOf: (column) => formatOf(parameters, types, column),
+    formatOf: (column) => formatOf(parameters, saved, column),
     version,
     // A click on Scan makes two changes before the next render, if it ends an edit of As of.
     change: (next, replace) =>
       navigate(linkTo('rows', { table, ...currentRoute().parameters, ...next }), replace),
     edit: isAdmin && parameters['as_of'] === undefined ? setEdit : null,
   };
+  // Without the types, a field's name is unknown, and cells would be shown in guessed formats.
+  const hasTypes = schema.data !== null || schema.error !== null;
+  const { scan = null, error = null } = hasTypes ? tryScan(view) : {};
+  const page = usePage(table, scan, version);
   const rows = scan !== null && page.error === null ? page.data?.rows : undefined;
   return (
     <>
@@ -98,7 +98,21 @@ export function Rows(props: Props): JSX.Element {
   );
 }
 
-function tryScan(view: Pick<View, 'parameters' | 'key'>): { scan?: Query; error?: Error } {
+/** Loads a page. With a filter the server does not look for a further row, so this asks for one. */
+function usePage(table: string, scan: Query | null, version: number): Loaded<RowsJson> {
+  const limit = Number(scan?.['limit']);
+  const looksAhead = scan !== null && !('index' in scan) && limit < PAGE_ROWS_MAX;
+  const query = { ...scan, ...GRID_CUT, ...(looksAhead && { limit: limit + 1 }) };
+  const page = useApi<RowsJson>(scan && tablePath(table, '/rows', query), 0, version);
+  const data = useMemo(() => {
+    if (page.data === null || page.data.rows.length <= limit) return page.data;
+    const rows = page.data.rows.slice(0, limit);
+    return { ...page.data, rows, next_after: rows.at(-1)!.row };
+  }, [page.data]);
+  return { ...page, data };
+}
+
+function tryScan(view: View): { scan?: Query; error?: Error } {
   try {
     return { scan: scanOf(view) };
   } catch (error) {
@@ -136,11 +150,11 @@ function Toolbar({ view, names, isAdmin }: Props & { view: View }): JSX.Element 
         class="push"
         aria-pressed={explains}
         disabled={view.parameters['index'] !== undefined}
-        onClick={() => view.change({ explain: explains ? '' : 'on' }, true)}
+        onClick={() => (applyScanForm(view), view.change({ explain: explains ? '' : 'on' }, true))}
       >
         Explain
       </button>
-      <button onClick={() => setDownloading(true)}>Download rows</button>
+      <button onClick={() => (applyScanForm(view), setDownloading(true))}>Download rows</button>
       {isAdmin && (
         <button disabled={view.edit === null} onClick={() => view.edit!({ kind: 'put' })}>
           Put a cell

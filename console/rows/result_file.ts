@@ -12,13 +12,18 @@ import {
   valueText,
 } from '../../src/base/model/saved_types/values.ts';
 import type { TypedValue } from '../../src/base/model/saved_types/values.ts';
-import { canonicalName } from '../../src/base/model/saved_types/attribute.ts';
-import { TYPED_KEY, typedJsonLine } from '../../src/base/model/saved_types/typed_text.ts';
-import type { ShownRow, TypedText } from '../../src/base/model/saved_types/typed_text.ts';
+import { EXPIRY_QUALIFIER, canonicalName } from '../../src/base/model/saved_types/attribute.ts';
+import {
+  TYPED_KEY,
+  TypedText,
+  typedJsonLine,
+} from '../../src/base/model/saved_types/typed_text.ts';
+import type { ShownRow } from '../../src/base/model/saved_types/typed_text.ts';
 import type { RowJson } from '../../src/server/http/api/shapes.ts';
 import { csvLine } from '../../src/base/text/csv_line.ts';
 import { columnOf } from './values.ts';
 import type { Format } from './values.ts';
+import type { View } from './view.ts';
 
 /** A row's values by column, with its key under `row`. */
 export type FileRow = ReadonlyMap<string, TypedValue>;
@@ -60,16 +65,28 @@ export function jsonLines(rows: readonly FileRow[]): string[] {
   return rows.map((row) => `{${[...row].map(member).join(',')}}\n`);
 }
 
-/** Returns a row as `cellar scan --typed` writes it. */
-export function typedRow({ row, cells }: RowJson, text: TypedText, isWhole: boolean): ShownRow {
-  const values = cells.map(
-    (one) => [canonicalName(columnOf(one)), unescapedBytes(one.value)] as const,
-  );
-  return text.row(unescapedBytes(row), new Map(values), isWhole);
+/** Returns rows that were read with `typed`, as `cellar scan --typed` writes them. */
+export function toRecords(rows: readonly RowJson[], view: View, isWhole: boolean): ShownRow[] {
+  const { saved, schema } = view;
+  const unpacked = new WeakMap<Uint8Array, string | null | undefined>();
+  for (const [name, bytes] of saved.defaults) unpacked.set(bytes, schema!.packed_defaults[name]);
+  const text = new TypedText(saved, (bytes) => unpacked.get(bytes) ?? null);
+  return rows.map(({ row, cells, deadline }) => {
+    const values = new Map<string, Uint8Array>();
+    for (const cell of cells) {
+      const bytes = unescapedBytes(cell.value);
+      unpacked.set(bytes, cell.json);
+      values.set(canonicalName(columnOf(cell)), bytes);
+    }
+    if (isWhole && deadline !== undefined)
+      values.set(`${saved.expiry!.family}:${EXPIRY_QUALIFIER}`, unescapedBytes(deadline));
+    return text.row(unescapedBytes(row), values, isWhole);
+  });
 }
 
-export function typedCsvLines(rows: readonly ShownRow[]): string[] {
-  const names = new Set([TYPED_KEY]);
+/** The header begins with `first`, whether a row has them or not. */
+export function typedCsvLines(rows: readonly ShownRow[], first: readonly string[]): string[] {
+  const names = new Set([TYPED_KEY, ...first]);
   for (const row of rows) for (const name of row.keys()) names.add(name);
   const lines = rows.map((row) => Array.from(names, (name) => row.get(name)?.text ?? ''));
   return [[...names], ...lines].map((line) => `${csvLine(line)}\n`);

@@ -11,22 +11,28 @@ import { downloadCell } from './download.tsx';
 import { EDIT_BYTES_MAX } from './edit.tsx';
 import { FormatChoice } from './formats.tsx';
 import { Value, findNeighbour } from './grid.tsx';
+import { isDeadline, withDefaults } from './fields.ts';
 import { columnOf, columnParameter, numberOf } from './values.ts';
 import { readCell } from './view.ts';
 import type { View } from './view.ts';
 
-const ROW_CUT = { max_cells: 2000, max_value_bytes: 200 };
+const ROW_CUT = { max_cells: 2000, max_value_bytes: 200, typed: 'true' };
 const VERSIONS_MAX = 1000;
 const VALUE_BYTES_MAX = 16_384;
+
+/** A field beyond the cut is not absent, so a row that was cut shows no defaults. */
+const listedCells = (view: View, row: RowJson): readonly CellJson[] =>
+  row.more_cells === undefined ? withDefaults(view, row) : row.cells;
 
 export function RowPanel({ view, row }: { view: View; row: string }): JSX.Element {
   const { as_of, column: named } = view.parameters;
   const path = tablePath(view.table, '/row', { row, as_of, ...ROW_CUT });
   const { data, error } = useApi<RowJson>(path, 0, view.version);
-  const cells = error === null ? (data?.cells ?? []) : [];
+  const cells = error === null && data !== null ? listedCells(view, data) : [];
   const names = useMemo(() => distinctKeys(cells.map(columnOf)), [data, error]);
+  const values = data?.cells.filter((cell) => !isDeadline(view.saved, columnOf(cell))) ?? [];
   const first =
-    cells.find((cell) => numberOf(cell, view.formatOf(columnOf(cell))) !== null) ?? cells[0];
+    values.find((cell) => numberOf(cell, view.formatOf(columnOf(cell))) !== null) ?? values[0];
   const column = named ?? (first === undefined ? null : columnOf(first));
   const panel = useRef<HTMLElement>(null);
   const opener = useRef(document.activeElement as HTMLElement | null);
@@ -65,13 +71,14 @@ export function RowPanel({ view, row }: { view: View; row: string }): JSX.Elemen
         <List
           label="Columns"
           items={cells}
+          keyOf={columnOf}
           empty="The row has no cells at this time."
           columns={[
             { title: 'Column', class: 'mono', cell: choose },
             {
               title: 'Newest value',
               class: 'mono wide clip',
-              cell: (cell) => <Value cell={cell} format={view.formatOf(columnOf(cell))} />,
+              cell: (cell) => <Value view={view} cell={cell} />,
             },
           ]}
         />
@@ -104,6 +111,7 @@ function Versions({ view, row, column }: { view: View; row: string; column: stri
     as_of,
     versions: VERSIONS_MAX,
     max_value_bytes: VALUE_BYTES_MAX,
+    typed: 'true',
   };
   const { data, error } = useApi<RowJson>(tablePath(view.table, '/row', query), 0, view.version);
   if (data === null || error !== null) return <Problem error={error} />;
@@ -131,7 +139,7 @@ function Versions({ view, row, column }: { view: View; row: string; column: stri
             {
               title: 'Value',
               class: 'mono wide whole',
-              cell: (cell) => <Value cell={cell} format={format} hasLines />,
+              cell: (cell) => <Value view={view} cell={cell} hasLines />,
             },
           ]}
         />
@@ -147,7 +155,7 @@ function CellTitle(props: {
   versions: number;
 }): JSX.Element {
   const { view, row, column, versions } = props;
-  const { edit } = view;
+  const edit = isDeadline(view.saved, column) ? null : view.edit;
   const [error, setError] = useState<Error | null>(null);
   const run = (work: Promise<void>): void => void work.then(() => setError(null), setError);
   // The list may be stale, and cuts long values.

@@ -17,6 +17,15 @@ interface Props {
   readonly onScan: () => void;
 }
 
+/** Scans if the form has input that the URL lacks, so that an action on the result sees it. */
+export function applyScanForm({ parameters }: View): void {
+  const form = document.querySelector<HTMLFormElement>('form.scan')!;
+  const isNew = Object.entries(valuesOf(form)).some(
+    ([name, text]) => text !== (parameters[name] ?? ''),
+  );
+  if (isNew) form.requestSubmit();
+}
+
 export function ScanForm({ view, rows, onScan }: Props): JSX.Element {
   const { prefix, start, stop, columns, filter, reversed } = view.parameters;
   const index = view.indexes.find(({ name }) => name === view.parameters['index']);
@@ -29,9 +38,9 @@ export function ScanForm({ view, rows, onScan }: Props): JSX.Element {
     view.change({ reversed: '', ...values, after: '', back: '', row: '', column: '' });
     onScan();
   };
-  const use = (built: string): void => {
+  const use = (built: string, columns: readonly string[]): void => {
     const values = valuesOf(form.current!);
-    const tested = draft.conditions.map(({ column }) => columnParameter(visibleKey(column)));
+    const tested = columns.map((column) => columnParameter(visibleKey(column)));
     scan({ ...values, filter: built, columns: withColumns(values['columns'] ?? '', tested) });
   };
   return (
@@ -48,7 +57,7 @@ export function ScanForm({ view, rows, onScan }: Props): JSX.Element {
           name="filter"
           value={filter}
           class="grow"
-          hint="ValueFilter(=, 'substring:Alaska')"
+          hint={view.types.size > 0 ? 'a > 5 and b = text' : "ValueFilter(=, 'substring:x')"}
         />
         <button type="button" onClick={() => setBuilding(true)}>
           Build a filter

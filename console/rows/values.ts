@@ -73,6 +73,9 @@ export function showValue(
   format: Format,
   hasLines: boolean = false,
 ): { text: string; fits: boolean } {
+  const { json, ...stored } = cell;
+  if (json !== undefined && format === 'json')
+    return showValue({ ...stored, value: encodeJson(json) }, format, hasLines);
   const bytes = unescapedBytes(cell.value);
   const plain = visibleValue(format === 'binary' ? toStringBinary(bytes) : cell.value);
   if (cell.size !== undefined) {
@@ -97,11 +100,13 @@ export function inputText(value: string, type: ValueType): string {
   return type === 'hex' ? hexText(bytes) : valueText(decodeValue(bytes, type));
 }
 
+const encodeJson = (json: string): string => json.replaceAll('\\x', '\\x5Cx');
+
 /** Returns typed input as the API takes it. Throws RangeError if it is not of the type. */
 export function encodeInput(input: string, type: ValueType): string {
   if (type === 'text' || type === 'binary') return input;
   const bytes = encodeValue(type === 'hex' ? input.replace(/\s/g, '') : input, type);
-  return type === 'json' ? input.replaceAll('\\x', '\\x5Cx') : toStringBinary(bytes);
+  return type === 'json' ? encodeJson(input) : toStringBinary(bytes);
 }
 
 /** Returns a placeholder for input of a type. */

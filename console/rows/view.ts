@@ -1,12 +1,14 @@
 /** The state that the parts of the rows page share. */
 import { toStringBinary } from '../../src/base/cell/string_binary.ts';
-import type { KeyRole, KeyText } from '../../src/base/model/saved_types/key_text.ts';
+import { asKeyBytes, type KeyText } from '../../src/base/model/saved_types/key_text.ts';
+import { columnOfWord } from '../../src/base/model/saved_types/attribute.ts';
 import type { ColumnTypes, SavedTypes } from '../../src/base/model/saved_types/attribute.ts';
 import type { SavedIndex } from '../../src/base/model/saved_types/indexes/definition.ts';
-import type { CellJson, RowJson } from '../../src/server/http/api/shapes.ts';
+import type { CellJson, RowJson, TableJson } from '../../src/server/http/api/shapes.ts';
 import { call, tablePath } from '../common/api.ts';
 import type { Query } from '../common/api.ts';
 import type { Parameters } from '../common/route.ts';
+import { splitWhere } from './conditions.ts';
 import { columnParameter } from './values.ts';
 import type { Format } from './values.ts';
 
@@ -24,6 +26,7 @@ export interface View {
   readonly table: string;
   /** Of the URL. */
   readonly parameters: Parameters;
+  readonly schema: TableJson | null;
   /** The types that the table records. */
   readonly types: ColumnTypes;
   readonly saved: SavedTypes;
@@ -41,31 +44,30 @@ export interface View {
   readonly edit: ((edit: Edit) => void) | null;
 }
 
-/** Returns a typed row, prefix or bound as the API takes it. Throws RangeError for a wrong part. */
-export function parseRow(text: string, key: KeyText | null, role: KeyRole): string {
-  return key?.namesParts(text, role) === true ? toStringBinary(key.parse(text, role)) : text;
-}
+/** Returns a typed row key as the API sends it. Throws RangeError as `KeyText#parse` does. */
+export const parseRow = (text: string, key: KeyText | null): string =>
+  key === null ? text : asKeyBytes(toStringBinary(key.parse(text, 'row')));
 
-/** Returns the scan of the page that the URL describes. Throws for a wrong key or filter. */
-export function scanOf({ parameters, key }: Pick<View, 'parameters' | 'key'>): Query {
-  const { after, filter, as_of, reversed, limit = '50', index } = parameters;
-  if (filter?.trim() && !/Filter\s*\(/i.test(filter)) {
+/** Returns the scan of the page that the URL describes. Throws for a wrong column or filter. */
+export function scanOf(view: View): Query {
+  const { prefix, start, stop, after, as_of, reversed, limit = '50' } = view.parameters;
+  const { filter = '', index } = view.parameters;
+  const where = splitWhere(filter);
+  if (where?.length && view.types.size === 0) {
     throw new Error(
       "Write a filter in HBase's language, such as ValueFilter(=, 'substring:Alaska'). " +
         'To compare a column with a value, use Build a filter.',
     );
   }
-  if (index !== undefined) {
-    const { prefix, start, stop } = parameters;
-    return { index, prefix, start, stop, after, filter, as_of, reversed, limit };
-  }
   // In this route, `start` is the lower bound in both directions.
-  const [prefix, start, stop] = (['prefix', 'start', 'stop'] as const).map(
-    (role) => parameters[role] && parseRow(parameters[role], key, role),
-  );
-  const column = (parameters['columns'] ?? '').split(',').map((name) => name.trim());
-  return { prefix, start, stop, after, filter, as_of, reversed, column, limit };
+  const range = { prefix, start, stop, after, reversed, limit };
+  const source = index === undefined ? { column: selectedOf(view) } : { index };
+  return { ...range, ...source, as_of, ...(where ? { where } : { filter }) };
 }
+
+/** Returns the families and columns that the scan names. Throws RangeError for an ambiguous field. */
+export const selectedOf = ({ parameters: { columns = '' }, schema }: View): string[] =>
+  columns.split(',').flatMap((word) => columnOfWord(schema, word.trim()) || []);
 
 /** Returns the newest cell of a column, or undefined. Throws ApiError. */
 export async function readCell(
@@ -77,5 +79,6 @@ export async function readCell(
 ): Promise<CellJson | undefined> {
   const { as_of } = view.parameters;
   const query = { row, column: columnParameter(column), as_of, max_value_bytes: valueBytesMax };
-  return (await call<RowJson>(tablePath(view.table, '/row', query), undefined, signal)).cells[0];
+  const path = tablePath(view.table, '/row', { ...query, typed: 'true' });
+  return (await call<RowJson>(path, undefined, signal)).cells[0];
 }

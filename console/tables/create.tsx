@@ -33,6 +33,8 @@ function CreateDialog(props: { onCreated: () => void; onClose: () => void }): JS
     const families = indexes
       .map((i) => ({ name: given(`f${i}`), VERSIONS: given(`v${i}`), TTL: given(`t${i}`) }))
       .filter((family) => Object.values(family).some((value) => value !== undefined));
+    if (families.some(({ name }) => name === undefined))
+      throw new Error('Give each family a name, or empty its other fields.');
     const splits = (given('splits')?.split(',') ?? []).map((key) => key.trim());
     await sendChange(tablePath(table, '/create'), { families, splits }, signal);
     props.onCreated();

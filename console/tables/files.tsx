@@ -1,10 +1,27 @@
 /** A table's store files, each with its range of commits on a common time axis. */
 import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
 import type { FileJson } from '../../src/server/http/api/shapes.ts';
+import { sendChange, tablePath } from '../common/api.ts';
 import { count, plural, size, time, tsoMs } from '../common/format.ts';
 import { Card, List } from '../common/widgets.tsx';
 
-export function Files({ files }: { files: readonly FileJson[] }): JSX.Element {
+interface Props {
+  readonly table: string;
+  readonly files: readonly FileJson[];
+  /** Null if the user may not flush and compact. */
+  readonly onChanged: (() => void) | null;
+}
+
+export function Files({ table, files, onChanged }: Props): JSX.Element {
+  const [note, setNote] = useState('');
+  const run = (route: string, name: string): void => {
+    setNote(`The ${name} is running…`);
+    sendChange(tablePath(table, route), {}).then(
+      () => (setNote(`The ${name} has finished.`), onChanged!()),
+      ({ message }: Error) => setNote(message),
+    );
+  };
   // A file from HBase, or one that a compaction has rewritten, may not know its first commit.
   const firstOf = (file: FileJson): number =>
     tsoMs(file.min_commit_tso) || tsoMs(file.max_commit_tso);
@@ -22,14 +39,14 @@ export function Files({ files }: { files: readonly FileJson[] }): JSX.Element {
     );
   };
   return (
-    <Card
-      title="Store files"
-      aside={
-        <>
-          {plural(files.length, 'file')}; also in table <code>hbase:storefiles</code>
-        </>
-      }
-    >
+    <Card title="Store files" aside={plural(files.length, 'file')}>
+      {onChanged !== null && (
+        <div class="title">
+          <button onClick={() => run('/flush', 'flush')}>Flush</button>
+          <button onClick={() => run('/compact', 'major compaction')}>Compact</button>
+          <span role="status">{note}</span>
+        </div>
+      )}
       <List
         label="Store files"
         items={files}

@@ -31,9 +31,10 @@ interface Props {
 export function Tables({ table, names, isAdmin, onCreated }: Props): JSX.Element {
   const [search, setSearch] = useState('');
   const found = names.filter((name) => name.toLowerCase().includes(search.trim().toLowerCase()));
-  const openFirst = (event: Event): void => {
+  const openBest = (event: Event): void => {
     event.preventDefault();
-    if (found.length > 0) navigate(linkTo('tables', { table: found[0] }));
+    const best = found.find((name) => name === search.trim()) ?? found[0];
+    if (best !== undefined) navigate(linkTo('tables', { table: best }));
   };
   const created = (): void => {
     setSearch('');
@@ -42,7 +43,7 @@ export function Tables({ table, names, isAdmin, onCreated }: Props): JSX.Element
   return (
     <div class="with-list">
       <div class="card table-picker">
-        <form role="search" onSubmit={openFirst}>
+        <form role="search" onSubmit={openBest}>
           <Field label="Find a table" name="search" value={search} onInput={setSearch} />
         </form>
         <nav class="table-list" aria-label="Tables">
@@ -68,6 +69,7 @@ function Table({ table, isAdmin }: { table: string; isAdmin: boolean }): JSX.Ele
   const schema = useApi<TableJson>(tablePath(table), REFRESH_MS);
   const regions = useApi<{ regions: RegionJson[] }>(tablePath(table, '/regions'), REFRESH_MS);
   const files = useApi<{ files: FileJson[] }>(tablePath(table, '/files'), REFRESH_MS);
+  const changed = (): void => [regions, files].forEach(({ reload }) => reload());
   return (
     <div class="stack">
       <div class="title">
@@ -84,7 +86,9 @@ function Table({ table, isAdmin }: { table: string; isAdmin: boolean }): JSX.Ele
       )}
       {schema.data !== null && <Indexes table={table} schema={schema.data} />}
       {regions.data !== null && <Regions table={table} regions={regions.data.regions} />}
-      {files.data !== null && <Files files={files.data.files} />}
+      {files.data !== null && (
+        <Files table={table} files={files.data.files} onChanged={isAdmin ? changed : null} />
+      )}
     </div>
   );
 }

@@ -1,10 +1,9 @@
 /** The column types that a table records, and the Flink table that follows from them. */
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import {
   ROW_KEY_NAME,
   TYPES_ATTRIBUTE,
-  fixedTypeOf,
   hasUnreadableTypes,
   readSavedTypes,
 } from '../../src/base/model/saved_types/attribute.ts';
@@ -14,6 +13,7 @@ import type { RowsJson, TableJson } from '../../src/server/http/api/shapes.ts';
 import { sendChange, tablePath, useApi } from '../common/api.ts';
 import { visibleKey } from '../common/keys.ts';
 import { Card, Field, List, Problem, Select, submitted } from '../common/widgets.tsx';
+import { declaredTypeOf } from '../rows/fields.ts';
 import { flinkTable } from './flink.ts';
 
 const SAMPLE = { limit: 100, max_cells: 1000, max_value_bytes: 200 };
@@ -40,17 +40,12 @@ export function Types({ schema, onChanged }: Props): JSX.Element {
     set(submitted(event)['name']!.trim(), added).then(() => form.reset(), setError);
   };
   const typeCell = ([name, type]: [string, ValueType]): JSX.Element | string =>
-    fixedTypeOf(saved, name) === type ? (
-      `${type} (declared)`
+    declaredTypeOf(saved, name) !== undefined ? (
+      `${declaredTypeOf(saved, name)} (declared)`
     ) : onChanged === null ? (
       type
     ) : (
-      <Select
-        label={`Type of ${name}`}
-        value={type}
-        options={[...VALUE_TYPES, 'none']}
-        onChange={(next) => void set(name, next === 'none' ? null : next).catch(setError)}
-      />
+      <TypeChoice name={name} type={type} onSave={(next) => set(name, next).catch(setError)} />
     );
   return (
     <Card title="Column types" aside="how cells are shown and entered">
@@ -65,6 +60,7 @@ export function Types({ schema, onChanged }: Props): JSX.Element {
       <List
         label="Column types"
         items={[...columns]}
+        keyOf={([name]) => name}
         empty="The table records no types."
         columns={[
           { title: 'Column or family', class: 'mono', cell: ([name]) => visibleKey(name) },
@@ -84,6 +80,35 @@ export function Types({ schema, onChanged }: Props): JSX.Element {
         {showsFlink && <Flink schema={schema} />}
       </details>
     </Card>
+  );
+}
+
+/** An arrow key changes a closed list at once, so a choice is saved only when it is confirmed. */
+function TypeChoice(props: {
+  name: string;
+  type: ValueType;
+  onSave: (type: ValueType | null) => Promise<void>;
+}): JSX.Element {
+  const [chosen, setChosen] = useState<ValueType | 'none' | null>(null);
+  const save = (event: Event): void => {
+    event.preventDefault();
+    const form = event.currentTarget as HTMLFormElement;
+    // The button vanishes, and with `none` so does its row.
+    const list = form.querySelector('select')!;
+    (chosen === 'none' ? form.closest('section')!.querySelector('input')! : list).focus();
+    void props.onSave(chosen === 'none' ? null : chosen);
+  };
+  useEffect(() => setChosen(null), [props.type]);
+  return (
+    <form class="actions" onSubmit={save}>
+      <Select
+        label={`Type of ${props.name}`}
+        value={chosen ?? props.type}
+        options={[...VALUE_TYPES, 'none']}
+        onChange={setChosen}
+      />
+      {chosen !== null && chosen !== props.type && <button>Save</button>}
+    </form>
   );
 }
 

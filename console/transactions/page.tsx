@@ -1,6 +1,6 @@
 /** Two-phase transactions by state, with commit and rollback, and the oracle. */
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import type { StatusJson } from '../../src/server/http/api/shapes.ts';
 import { sendChange, useApi, withQuery } from '../common/api.ts';
 import { count, duration, plural, size, time } from '../common/format.ts';
@@ -15,6 +15,7 @@ type State = keyof typeof STATES;
 
 /** A writer normally decides within seconds; one that takes this long may be gone. */
 const IN_DOUBT_MS = 60_000;
+const PAGE_ITEMS = 100;
 
 interface Transaction {
   readonly txn_id: string;
@@ -81,15 +82,19 @@ function InState(props: {
 }): JSX.Element {
   const { state, after, status } = props;
   const isPending = state === 'PREPARED' || state === 'OPEN';
-  const path = withQuery('transaction/list', { state, after });
-  // Finished transactions are read from the ledger, which is too much work to poll.
-  const { data, error, reload } = useApi<{ transactions: Transaction[]; next_after?: string }>(
-    path,
+  // One more shows whether a page follows.
+  const query = { state, after, limit: PAGE_ITEMS + 1, reversed: String(!isPending) };
+  // Finished transactions are read from the ledger, so only when there are new ones.
+  const { data, error, reload } = useApi<{ transactions: Transaction[] }>(
+    withQuery('transaction/list', query),
     isPending ? 2000 : 0,
+    isPending || after !== undefined ? 0 : status.counters['txn_finished'],
   );
+  const items = data?.transactions.slice(0, PAGE_ITEMS) ?? [];
+  const box = useRef<HTMLDivElement>(null);
   const [decision, setDecision] = useState<Decision | null>(null);
   const buttons = (transaction: Transaction): JSX.Element => (
-    <span class="actions" key={transaction.txn_id}>
+    <span class="actions">
       {state === 'PREPARED' && (
         <button
           aria-label={`Commit ${transaction.label}`}
@@ -109,26 +114,34 @@ function InState(props: {
   const columns = columnsOf(state, status.now_ms);
   if (isPending && status.caller.admin)
     columns.push({ title: 'Decide', class: 'number', cell: buttons });
+  // The button that opened the dialog vanishes with its transaction.
+  const isDecided = useRef(false);
+  const done = (): void => ((isDecided.current = true), reload());
+  const close = (): void => {
+    if (isDecided.current) box.current!.focus();
+    isDecided.current = false;
+    setDecision(null);
+  };
+  const nextPage = linkTo('transactions', { state, after: items.at(-1)?.txn_id });
   return (
-    <>
+    <div class="stack" role="group" aria-label={STATES[state]} tabIndex={-1} ref={box}>
       <Problem error={error} />
       {data !== null && (
         <List
           label="Transactions"
-          items={data.transactions}
+          items={items}
+          keyOf={(one) => one.txn_id}
           columns={columns}
           empty={`There are no ${state.toLowerCase()} transactions.`}
         />
       )}
-      {data?.next_after !== undefined && (
-        <a class="button more" href={linkTo('transactions', { state, after: data.next_after })}>
+      {data !== null && data.transactions.length > PAGE_ITEMS && (
+        <a class="button more" href={nextPage}>
           Next page
         </a>
       )}
-      {decision !== null && (
-        <Decide {...decision} onDone={reload} onClose={() => setDecision(null)} />
-      )}
-    </>
+      {decision !== null && <Decide {...decision} onDone={done} onClose={close} />}
+    </div>
   );
 }
 
@@ -157,10 +170,10 @@ function columnsOf(state: State, nowMs: number): Column<Transaction>[] {
     },
   ];
   return [
-    { title: 'Label', class: 'mono', cell: (one) => one.label },
+    { title: 'Label', class: 'mono label', cell: (one) => one.label },
     { title: 'Namespace', cell: (one) => one.namespace },
     { title: 'Id', class: 'mono', cell: (one) => one.txn_id },
-    { title: 'Producer', cell: (one) => one.producer ?? '–' },
+    { title: 'Producer', class: 'label', cell: (one) => one.producer ?? '–' },
     { title: 'Rows', class: 'number', cell: (one) => count(one.rows) },
     { title: 'Size', class: 'number', cell: (one) => size(one.bytes) },
     ...(state === 'PREPARED' || state === 'OPEN' ? pending : finished),

@@ -75,13 +75,23 @@ test("the demo's banner leads to the view of the README's picture", async () => 
   }
   const page = await openPage(url);
   await keys(page).toHaveLength(50);
-  expect(await field(page, 'Prefix').inputValue()).toBe('9qbs');
+  expect(await page.locator('.grid tbody th').first().textContent()).toBe('9qbs');
   await page.getByText('5 versions').waitFor();
   await page
-    .getByRole('img', { name: 'Plot of the versions of event:mag' })
+    .getByRole('img', { name: 'Plot of the versions of event:latestMag' })
     .locator('canvas')
     .waitFor();
   await checkPage(page, 'demo');
+  await button(page, 'Build a filter').click();
+  await page.getByRole('dialog').getByLabel('Column').fill('mag');
+  await page.getByLabel('Operator').selectOption('>=');
+  await field(page, 'Value').fill('6.0');
+  await button(page, 'Use filter').click();
+  await keys(page).toHaveLength(5);
+  await scan(page, { Columns: 'event:mag', Filter: 'mag >= 6.0' });
+  await expect
+    .poll(async () => (await page.locator('.grid tbody td').allTextContents()).sort())
+    .toEqual(['6', '6', '6.1', '6.1', '6.4']);
   const { headers } = await fetch(url);
   expect(headers.get('content-security-policy')).toMatch(/^default-src 'none'; script-src 'self';/);
   const licences = await (await fetch(new URL('console/LICENCES.txt', url))).text();
@@ -255,7 +265,10 @@ test('a server with users asks for one, and a reader gets no controls that write
   expect(await button(page, 'Put a cell').count()).toBe(0);
   await go(page, 'Tables');
   await page.getByText('The table records no types.').waitFor();
-  expect(await page.getByRole('button', { name: /Create a table|Set type/ }).count()).toBe(0);
+  await page.getByText('COMMIT_TSO range').waitFor();
+  expect(
+    await page.getByRole('button', { name: /Create a table|Set type|Flush|Compact/ }).count(),
+  ).toBe(0);
   await go(page, 'Transactions');
   await page.getByText('Only administrators may see the oracle.').waitFor();
   await page.getByRole('cell', { name: 'load-1' }).waitFor();

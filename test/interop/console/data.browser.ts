@@ -297,6 +297,7 @@ test('a table is found, created and given types, and its Flink table is printed'
   await button(page, 'Set type').click();
   await expect.poll(() => typesOf('orders')).toEqual({ log: 'long' });
   await page.getByLabel('Type of log').selectOption('none');
+  await button(page, 'Save').click();
   await page.getByText('The table records no types.').waitFor();
   await store.admin.modifyFamily('orders', { name: 'd', METADATA: { delimiter: 'a\0b' } });
   await page.reload();
@@ -370,17 +371,17 @@ test('keys of several parts and dates are shown, and taken in prefixes, bounds a
   };
   await scan('[web, x]');
   await page.getByText('does not fit the key [text, int]').waitFor();
-  await scan('4we');
+  await scan('\\x34we');
   await keys(page).toEqual(['[web, 1]', '["web, two", 2]']);
   await page.goto(`${url}rows?table=budgets&start=[web]&reversed=true`);
   await keys(page).toEqual(['["web, two", 2]', '[web, 1]']);
   await button(page, 'Put a cell').click();
   await field(page, 'Row key').fill('ops');
   await field(page, 'Column').fill('d:expires');
-  await storeAs(page).toBe('date');
+  await page.getByText('declares this field as date').waitFor();
   await field(page, 'Value').fill('1969-07-20');
   await button(page, 'Put').click();
-  await page.getByText('parts of the row key in brackets').waitFor();
+  await page.getByText('give its parts in brackets').waitFor();
   await field(page, 'Row key').fill('[ops, -7]');
   await confirm(page, 'Put');
   expect(await budgets.get(['ops', -7])).toEqual({ expires: new Date('1969-07-20') });

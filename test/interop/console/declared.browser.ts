@@ -56,17 +56,16 @@ async function openCell(page: Page, column: string, row = '[acme, 1]') {
 test('no edit breaks a record', async () => {
   const { url, orders } = await shop();
   const page = await openPage(`${url}/#/rows?table=orders&format=hex`);
-  for (const [column, type, value, message] of [
-    ['d:price', 'hex', '12', 'cannot decode'],
-    ['d:price', 'text', 'cheap', 'Store the value as double'],
-    ['d:price', 'long', '7', 'Store the value as double'],
-    ['d:qty', 'text', 'many', 'Store the value as int'],
-    ['d:customer', 'text', 'a\\xFFb', 'cannot decode'],
+  for (const [column, value, message] of [
+    ['d:price', '\\x12', 'cannot decode'],
+    ['d:price', 'cheap', 'not a number of type double'],
+    ['d:qty', 'many', 'not a number of type int'],
+    ['d:customer', 'a\\xFFb', 'cannot decode'],
   ] as const) {
     await openCell(page, column);
     await button(page, 'Put').click();
-    await page.getByLabel('Store as').selectOption(type);
     await field(page, 'Value').fill(value);
+    expect(await page.getByLabel('Store as').count()).toBe(0);
     await expectRefusal(page, 'Put', message);
     await inDialog(page, 'Cancel').click();
   }
@@ -76,7 +75,6 @@ test('no edit breaks a record', async () => {
   await button(page, 'Put a cell').click();
   await field(page, 'Row key').fill('[acme, 9]');
   await field(page, 'Column').fill('d:qty');
-  await page.getByLabel('Store as').selectOption('int');
   await field(page, 'Value').fill('1');
   await expectRefusal(page, 'Put', 'required field d:customer');
   expect([await orders.raw.count(), await orders.get(['acme', 1])]).toEqual([3, ORDER]);
@@ -179,10 +177,11 @@ test('a delete keeps the focus in the row or in the grid', async () => {
 });
 
 test('a wrong filter or table name gets a remedy', async () => {
-  const { url } = await shop();
-  const page = await openPage(`${url}/#/rows?table=orders`);
-  await field(page, 'Filter').fill('mag > 5');
-  await button(page, 'Scan').click();
+  const { url, store } = await shop();
+  await store.admin.createTable({ name: 'plain', families: ['d'] });
+  const page = await openPage(`${url}/#/rows?table=orders&filter=prise > 5`);
+  await page.getByRole('alert').getByText('did you mean price?').waitFor();
+  await page.goto(`${url}/#/rows?table=plain&filter=mag > 5`);
   await page.getByRole('alert').getByText('use Build a filter').waitFor();
   await page.getByRole('link', { name: 'Tables' }).click();
   await button(page, 'Create a table').click();

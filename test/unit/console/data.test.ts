@@ -2,7 +2,7 @@
 import { parse } from 'csv-parse/sync';
 import { expect, test } from 'vitest';
 import { distinctKeys, visibleKey } from '../../../console/common/keys.ts';
-import { filterText } from '../../../console/rows/conditions.ts';
+import { filterText, splitWhere, whereText } from '../../../console/rows/conditions.ts';
 import type { Condition } from '../../../console/rows/conditions.ts';
 import { csvLines, fileRow, jsonLines } from '../../../console/rows/result_file.ts';
 import { flinkTable } from '../../../console/tables/flink.ts';
@@ -21,6 +21,20 @@ const rowOf = (row: string, cells: Record<string, string | Uint8Array>) => ({
     tso: '1',
     value: apiText(value),
   })),
+});
+
+test('a where is split at each `and` outside its strings', () => {
+  const value = 'salt and "Filter(" \\';
+  const text = whereText([
+    { column: 'name', type: 'text', operator: 'starts with', value },
+    { column: 'd:a b', type: 'int', operator: '<', value: ' -1 ' },
+  ]);
+  expect(splitWhere(text)).toEqual([`name ^= ${JSON.stringify(value)}`, 'd:a\\x20b < -1']);
+  expect(['', 'brand AND !band', "(SKIP ValueFilter(=, 'binary:\"'))"].map(splitWhere)).toEqual([
+    [],
+    ['brand', '!band'],
+    null,
+  ]);
 });
 
 test.each([
