@@ -302,7 +302,8 @@ export class TypedFields {
 
   /** Returns the encoder of fields without the escapes of `scan --typed`. */
   #unescapedEncoder(name: string, type: FieldType | 'key'): Encoder {
-    if (type === 'key') return (text) => this.#saved.key!.parse(text, 'row');
+    if (type === 'key')
+      return (row) => (row[0] === '[' ? this.#saved.key!.parse(row, 'row') : fromStringBinary(row));
     const encode = this.#wordsEncoder(name, type);
     if (!this.#isScanned) return encode;
     const shown = shownTypeOf(type);

@@ -372,8 +372,10 @@ test('a bare word is the first part of a key of parts, or is refused', async () 
   for (const [prefix, found] of Object.entries({ 44135: '5\n', 4135: '4\n', 4: '', notes: '' }))
     expect((await run(`scan t --prefix ${prefix} --format value --typed`)).stdout).toBe(found);
   await run('split t 44135');
-  expect((await run('explain t --stop [44135]')).stdout).toContain('1 read, 1 ruled out');
-  expect((await run('explain t --prefix 4135')).stdout).toContain('1 read, 1 ruled out');
+  expect((await run('explain t')).stdout).toContain('[444135, )');
+  // A dump has the keys as bytes, with or without an escape.
+  await cli.writeFile('/t.csv', (await run('scan t --format csv')).stdout);
+  expect(await run('load t /t.csv')).toMatchObject({ status: 0 });
   const [, bytes] = /write '(.*)'/.exec((await run('delete t notes')).stderr)!;
   expect(await cli.run(['delete', 't', bytes!, '--data', 'store'])).toMatchObject({ status: 0 });
   expect((await run('count t')).stdout).toBe('3 row(s)\n');

@@ -87,7 +87,7 @@ test.for(TARGETS)(
     expect(await table.get(['web', 2])).toEqual({ 'f:n': 0x41424344 });
     expect(await table.get(['web', 3])).toEqual({ 'f:n': 1234 });
     await table.raw.put('meta', { 'f:other': 'v' });
-    expect((await target.run('count @ --prefix me')).stdout).toBe('1 row(s)\n');
+    expect((await target.run('count @ --prefix \\x6De')).stdout).toBe('1 row(s)\n');
 
     // Release 0.3.0 saves another codec like this.
     const CELLAR_TYPES = JSON.stringify({ ...saved, columns: { 'f:n': 'text' } });

@@ -1,9 +1,9 @@
 /** `--typed` and `--where` on a table with required fields, defaults and maps. */
 import { expect, test } from 'vitest';
-import { typedCsvLines, typedRow } from '../../../console/rows/result_file.ts';
+import { toRecords, typedCsvLines } from '../../../console/rows/result_file.ts';
 import { codecs, declareTable, mapOf, open, orderedKey } from '../../../src/index.ts';
 import { required, withDefault } from '../../../src/index.ts';
-import { TypedText, readSavedTypes } from '../../../src/base/model/index.ts';
+import { readSavedTypes } from '../../../src/base/model/index.ts';
 import { CliHarness, words } from '../../support/cli.ts';
 
 const { date, double, int, text } = codecs;
@@ -183,12 +183,13 @@ test('put changes a field or a key of an existing record, and the feed shows it 
 
 test("the console's download has records too", async () => {
   const { on } = await store();
-  const text = new TypedText(readSavedTypes(await on('t', (_, db) => db.admin.describeTable('t'))));
+  const saved = readSavedTypes(await on('t', (_, db) => db.admin.describeTable('t')));
+  const view = { saved, schema: { packed_defaults: {} } };
   const cells = [
     { family: 'd', qualifier: 'rssi', value: '1234' },
     { family: 'docs', qualifier: 'k', value: '[1]' },
   ];
-  expect(typedCsvLines([typedRow({ row: 'x', cells }, text, true)])).toEqual([
+  expect(typedCsvLines(toRecords([{ row: 'x', cells }], view as never, true), [])).toEqual([
     '_row,rssi,firmware,docs\n',
     '\\x78,825373492,unknown,"{""k"":[1]}"\n',
   ]);
