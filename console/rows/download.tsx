@@ -89,7 +89,10 @@ export function DownloadDialog({
     const lines =
       form === 'Cells'
         ? ofCells(rows.map((row) => fileRow(row, view.formatOf)))
-        : ofRecords(toRecords(rows, view, isWhole), new TypedText(view.saved).namesOf(selected));
+        : ofRecords(
+            toRecords(rows, view.schema!, isWhole),
+            new TypedText(view.saved).namesOf(selected),
+          );
     saveFile(view.table, extension, lines);
   };
   return (

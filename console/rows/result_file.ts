@@ -18,12 +18,12 @@ import {
   TypedText,
   typedJsonLine,
 } from '../../src/base/model/saved_types/typed_text.ts';
+import { readSavedTypes } from '../../src/base/model/saved_types/attribute.ts';
 import type { ShownRow } from '../../src/base/model/saved_types/typed_text.ts';
-import type { RowJson } from '../../src/server/http/api/shapes.ts';
+import type { RowJson, TableJson } from '../../src/server/http/api/shapes.ts';
 import { csvLine } from '../../src/base/text/csv_line.ts';
 import { columnOf } from './values.ts';
 import type { Format } from './values.ts';
-import type { View } from './view.ts';
 
 /** A row's values by column, with its key under `row`. */
 export type FileRow = ReadonlyMap<string, TypedValue>;
@@ -66,10 +66,14 @@ export function jsonLines(rows: readonly FileRow[]): string[] {
 }
 
 /** Returns rows that were read with `typed`, as `cellar scan --typed` writes them. */
-export function toRecords(rows: readonly RowJson[], view: View, isWhole: boolean): ShownRow[] {
-  const { saved, schema } = view;
+export function toRecords(
+  rows: readonly RowJson[],
+  table: TableJson,
+  isWhole: boolean,
+): ShownRow[] {
+  const saved = readSavedTypes(table);
   const unpacked = new WeakMap<Uint8Array, string | null | undefined>();
-  for (const [name, bytes] of saved.defaults) unpacked.set(bytes, schema!.packed_defaults[name]);
+  for (const [name, bytes] of saved.defaults) unpacked.set(bytes, table.packed_defaults[name]);
   const text = new TypedText(saved, (bytes) => unpacked.get(bytes) ?? null);
   return rows.map(({ row, cells, deadline }) => {
     const values = new Map<string, Uint8Array>();

@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import { toRecords, typedCsvLines } from '../../../console/rows/result_file.ts';
 import { codecs, declareTable, mapOf, open, orderedKey } from '../../../src/index.ts';
 import { required, withDefault } from '../../../src/index.ts';
-import { readSavedTypes } from '../../../src/base/model/index.ts';
 import { CliHarness, words } from '../../support/cli.ts';
 
 const { date, double, int, text } = codecs;
@@ -183,13 +182,13 @@ test('put changes a field or a key of an existing record, and the feed shows it 
 
 test("the console's download has records too", async () => {
   const { on } = await store();
-  const saved = readSavedTypes(await on('t', (_, db) => db.admin.describeTable('t')));
-  const view = { saved, schema: { packed_defaults: {} } };
+  const described = await on('t', (_, db) => db.admin.describeTable('t'));
+  const table = { ...described, packed_defaults: {} };
   const cells = [
     { family: 'd', qualifier: 'rssi', value: '1234' },
     { family: 'docs', qualifier: 'k', value: '[1]' },
   ];
-  expect(typedCsvLines(toRecords([{ row: 'x', cells }], view as never, true), [])).toEqual([
+  expect(typedCsvLines(toRecords([{ row: 'x', cells }], table, true), [])).toEqual([
     '_row,rssi,firmware,docs\n',
     '\\x78,825373492,unknown,"{""k"":[1]}"\n',
   ]);
