@@ -15,6 +15,7 @@ const COMMENT_MARK = /^(?:#+|\/\/|--(?=\s))/;
 /** With more words after the mark, a field is a sentence rather than a column's name. */
 const NAME_WORDS_MAX = 2;
 const NUMBER_OR_DATE = /^[+-]?\d[\d.,:/TZ +-]*$/;
+const NO_VALUE = /^\W*(?:n|n\/?a|nan|null|none|nil|unknown)?\W*$/i;
 const YEAR = /^(?:19|20)\d\d$/;
 
 export const filledCount = ({ fields }: TextRecord): number =>
@@ -154,6 +155,15 @@ function isLikeRows(record: TextRecord, below: readonly TextRecord[]): boolean {
 const namesNumbers = ({ fields }: TextRecord, below: readonly TextRecord[]): boolean =>
   fields.some(
     (name, at) => !/\d/.test(name) && below.every((one) => /\d/.test(one.fields[at] ?? '')),
+  );
+
+/** Returns whether a line without digits has a word above a column of numbers or dates. */
+export const headsNumbers = ({ fields }: TextRecord, below: readonly TextRecord[]): boolean =>
+  below.length > 1 &&
+  !/\d/.test(fields.join()) &&
+  fields.some(
+    (name, at) =>
+      !NO_VALUE.test(name) && below.every((one) => NUMBER_OR_DATE.test(one.fields[at] ?? '')),
   );
 
 /** A title, a comment or a line such as `Exported by:,Ann` cannot be the header. */

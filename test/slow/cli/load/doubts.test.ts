@@ -18,6 +18,7 @@ async function load(name: string, content: string | Buffer, flags: string, cli =
 
 test.for([
   ['a.csv', 'id,name,n\n1,Al,5\n', COLUMNS, '--header', ['1=5=Al']],
+  ['a.csv', 'No,Who,Town\n1,Al,Oslo\n2,Bo,Rome\n', COLUMNS, '--header', ['1=Oslo=Al', '2=Rome=Bo']],
   ['a.csv', 'k,name,n\n', COLUMNS, '--no-header', ['k=n=name']],
   ['a.csv', 'Title\n\nid,name,n\n1,Al,5\n', COLUMNS, '--header-line 3', ['1=5=Al']],
   ['a.csv', 'By,Ann\nid,name,n\n1,Al,5\n', COLUMNS, '--header-line 2', ['1=5=Al']],
@@ -57,6 +58,7 @@ test.for([
 
 test.for([
   ['words only', 'ann\tAnn\tOslo\nbob\tBob\tRome\n', COLUMNS, 2],
+  ['a first row without its number', 'al\tAl\tN/A\nbo\tBo\t5\ncy\tCy\t7\n', COLUMNS, 3],
   ['a first row without values', 'u1\t\t\nu2\tBo\t5\n', COLUMNS, 2],
   ['a name as a key', 'name\tAl\n', PAIR, 1],
   ['a name as a value', 'u1\tname\tAnn\nu2\tn\t5\n', COLUMNS, 2],
