@@ -32,7 +32,7 @@ const OLDER_CHAIN = 'has an earlier chain, whose rows and deletes would stay bes
 export async function judgeCopy(
   store: EmbeddedConnection,
   chains: readonly (readonly Chosen[])[],
-  { wanted, isWritten, isAltered }: OwnChanges & { readonly wanted: TableSchema },
+  { wanted, isWritten, isAltered, lacksCells }: OwnChanges & { readonly wanted: TableSchema },
   options: ImportOptions,
 ): Promise<boolean | Objection> {
   const [{ engine }, { replace = false }] = [store, options];
@@ -48,7 +48,7 @@ export async function judgeCopy(
   const mayBeLive = (isWritten || !isFollowed) && firsts.some((one) => isOwnExport(engine, one));
   const isStale = isFilled
     ? whole.some((chain) => isNewChain(engine, chain, { replace, hasStranger })) ||
-      (replace && needsRefill(engine, chains, wanted, options))
+      (replace && (lacksCells || needsRefill(engine, chains, wanted, options)))
     : replace && whole.length > 0;
   const [later] = chains.flatMap((chain) => {
     const known = isStale ? positions : [readPosition(engine, chain[0]!)];

@@ -16,6 +16,7 @@ import type { Env } from '../../../io/index.ts';
 import {
   DoNotRetryIOException,
   IllegalArgumentException,
+  familyOfName,
   familySettings,
   requireText,
 } from '../../../base/model/index.ts';
@@ -315,6 +316,12 @@ function planOf(
   if (raw && filter !== undefined && !keepsMarkers(filter)) {
     throw new IllegalArgumentException(
       'cannot export raw with a filter on cells: it may drop a delete marker and keep the deleted cell; filter by row, or export without raw',
+    );
+  }
+  const column = columns?.find((one) => typeof one !== 'string' || /:./.test(one));
+  if (raw && column !== undefined) {
+    throw new IllegalArgumentException(
+      `a raw or incremental export takes only whole families: name the family ${typeof column === 'string' ? familyOfName(column) : column[0]}`,
     );
   }
   // A prefix becomes a key range, which each part can cut.

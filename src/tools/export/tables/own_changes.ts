@@ -4,11 +4,12 @@
  * is truncated.
  *
  *     setting              value
- *     copied.<table>       <table id>:<state>:<TSO>:<milliseconds>:<digests of schemas>
+ *     copied.<table>       <table id>:<state>:<TSO>:<milliseconds>:<digests of schemas>:<lacks cells>
  *
  * The state is `begun` or `ended`, for an import that did so at this TSO and time, or `written`. The
- * digests, joined by commas, are of the schemas that imports have left or are about to leave. A table
- * that release 0.10.0 or an earlier one has filled has only positions (import_position.ts).
+ * digests, joined by commas, are of the schemas that imports have left or are about to leave. The
+ * last field is 0 or 1. A table that release 0.10.0 or an earlier one has filled has only positions
+ * (import_position.ts).
  */
 import { highOf, isLess, joinHalves, lowOf, timestampAt, u32 } from '../../../base/cell/index.ts';
 import { recordFamiliesOf } from '../../../base/model/index.ts';
@@ -33,11 +34,14 @@ interface Mark {
   readonly tso: bigint;
   readonly ms: number;
   readonly digests: readonly string[];
+  readonly lacksCells?: boolean;
 }
 
 export interface OwnChanges {
   readonly isWritten: boolean;
   readonly isAltered: boolean;
+  /** An alter has ended cells without a marker, even if it was undone. */
+  readonly lacksCells: boolean;
 }
 
 /** The marks of one table. `chosen` has the exports that this run imports into it. */
@@ -60,7 +64,11 @@ export class CopyMarks {
   async find(): Promise<OwnChanges> {
     const mark = this.#read();
     const isAltered = mark !== null && !mark.digests.includes(digestSchema(this.#table.schema));
-    return { isWritten: await this.#isWritten(mark), isAltered };
+    const purgedTso = findPurgedTso(this.#store.engine.manifest, this.#table);
+    const isPurged = mark?.state === 'ended' && purgedTso > mark.tso;
+    const lacksCells =
+      mark?.lacksCells === true || (isPurged && purgedTso <= this.#table.describedTso);
+    return { isWritten: await this.#isWritten(mark), isAltered, lacksCells };
   }
 
   /**
@@ -70,11 +78,11 @@ export class CopyMarks {
   async save(state: 'begun' | 'ended', wanted: TableSchema): Promise<void> {
     const { manifest, readPoint, env } = this.#store.engine;
     const [tso, ms] = [readPoint.appliedTso, env.clock.nowMs()];
-    const { isWritten, isAltered } = await this.find();
+    const { isWritten, isAltered, lacksCells } = await this.find();
     const { id, name, schema } = this.#table;
     const isApart = isAltered && listDifferences(schema, wanted).length > 0;
     const digests = isApart ? this.#read()!.digests : [schema, wanted].map(digestSchema);
-    const fields = [id, isWritten ? 'written' : state, tso, ms, digests.join()];
+    const fields = [id, isWritten ? 'written' : state, tso, ms, digests.join(), Number(lacksCells)];
     await manifest.saveSetting(PREFIX + name, fields.join(':'));
   }
 
@@ -83,9 +91,15 @@ export class CopyMarks {
     const { manifest } = this.#store.engine;
     const table = this.#table;
     const saved = manifest.get('setting', PREFIX + table.name)?.value ?? '';
-    const [id, state = '', tso = '', ms, digests = ''] = saved.split(':');
+    const [id, state = '', tso = '', ms, digests = '', lacks] = saved.split(':');
     if (id === `${table.id}`)
-      return { state, tso: BigInt(tso), ms: Number(ms), digests: digests.split(',') };
+      return {
+        state,
+        tso: BigInt(tso),
+        ms: Number(ms),
+        digests: digests.split(','),
+        lacksCells: lacks === '1',
+      };
     const endMs = this.#exportedMs();
     if (endMs === null) return null;
     const { schemas } = manifest.get('table', table.id)!;

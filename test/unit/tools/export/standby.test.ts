@@ -217,6 +217,18 @@ describe('a standby follows', () => {
     }),
   );
 
+  test.each([false, true])('by a refill, if a TTL has come and gone (import between: %s)', (adds) =>
+    onPair(async (pair) => {
+      await declareTable(pair.copy, { ...FIRST, ttl: '1s' });
+      await declareTable(pair.copy, FIRST);
+      expect(await pair.copy.table('t').count()).toBe(0);
+      if (adds) await pair.import({ replace: false });
+      expect((await pair.night()).emptied).toBe(true);
+      await pair.expectEqual(FIRST);
+      expect((await pair.night()).emptied).toBeUndefined();
+    }),
+  );
+
   test('a source whose cells have future timestamps', () =>
     onPair(async (pair) => {
       await drop(pair.source);
@@ -228,6 +240,11 @@ describe('a standby follows', () => {
       await pair.night();
       pair.folder = '/next';
       expect((await pair.night()).emptied).toBe(true);
+    }));
+
+  test('no series of single columns, whose error says what to write', () =>
+    onPair(async (pair) => {
+      await expect(pair.export({ columns: ['d:user'] })).rejects.toThrow('name the family d');
     }));
 
   test('no older increment', () =>
