@@ -15,7 +15,8 @@ import type { UserClasses } from './user_classes.ts';
 const DEPTH_MAX = 100;
 /** Items of all lists of one filter: a byte or two of a message become an object each. */
 const ITEMS_MAX = 1_000_000;
-/** The wildcard byte of a fuzzy mask in version 2; no other coding uses it. */
+/** In a coded fuzzy mask, the fixed byte of both versions and the wildcard byte of version 2. */
+const FUZZY_FIXED = 0xff;
 const FUZZY_ANY_V2 = 2;
 const EMPTY: Uint8Array = new Uint8Array(0);
 
@@ -81,12 +82,19 @@ function filterOf(
     const start = columnOffset === null ? { offset } : { columnOffset };
     return { type, limit, ...start } as FilterSpec;
   }
-  if (type === 'FuzzyRowFilter') {
-    // Clients such as 1.4 and 2.2 code their masks in version 2, but have no field to say so.
-    const keys = spec['keys'] as FuzzyKey[];
-    if (keys.some(({ mask }) => mask.includes(FUZZY_ANY_V2))) spec['maskVersion'] = 2;
-  }
+  if (type === 'FuzzyRowFilter') spec['maskVersion'] ??= maskVersionOf(spec['keys'] as FuzzyKey[]);
   return spec as FilterSpec;
+}
+
+/**
+ * Returns the version of masks that come without `is_mask_v2`. Clients such as 1.4 and 2.2 code
+ * them in version 2, and HBase 3 sends the user's 0 and 1, which version 2 also reads. So a 0 is a
+ * wildcard only beside a coded fixed byte. A filter of version 1 that has nothing but wildcards
+ * looks like one of HBase 3 without any, and is read as that.
+ */
+function maskVersionOf(keys: readonly FuzzyKey[]): 1 | 2 {
+  const has = (byte: number): boolean => keys.some(({ mask }) => mask.includes(byte));
+  return has(FUZZY_FIXED) && !has(FUZZY_ANY_V2) ? 1 : 2;
 }
 
 /** hbase-spark sends its own filter for every `where`, which a stock HBase lacks too. */
@@ -159,7 +167,6 @@ function zeroOf({ kind }: FilterField): unknown {
     case 'listOperator':
       return 'MUST_PASS_ALL';
     case 'maskVersion':
-      return 1;
     case 'bytesOrNull':
     case 'comparatorOrNull':
     case 'filter':

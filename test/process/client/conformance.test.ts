@@ -80,6 +80,7 @@ const FILTERS: FilterInput[] = [
   { type: 'ColumnValueFilter', family: 'f', qualifier: 'a', operator: 'EQUAL', comparator: binary },
   { type: 'ColumnPaginationFilter', limit: 1, columnOffset: 'b' },
   { type: 'FuzzyRowFilter', keys: [{ pattern: 'r?3', mask: [0, 1, 0] }] },
+  { type: 'FuzzyRowFilter', keys: [{ pattern: 'r03', mask: [0, 0, 0] }] },
   {
     type: 'MultiRowRangeFilter',
     ranges: [

@@ -26,21 +26,33 @@ test('a condition on the MultiRequest itself: actions are answered by index alon
   }
 });
 
+// The Java clients 3.0 send the user's 0 and 1.
 test.each([
-  { coding: 'version 2', mask: [2, 0xff], rows: ['a1', 'b1'] },
-  { coding: 'version 2, all wildcards', mask: [2, 2], rows: ['a1', 'a2', 'b1'] },
-  { coding: 'version 1', mask: [0, 0xff], rows: ['a1', 'b1'] },
-  { coding: "the user's 0 and 1", mask: [1, 0], rows: ['a1', 'b1'] },
-])('a FuzzyRowFilter without is_mask_v2, coded in $coding', async ({ mask, rows }) => {
+  { coding: 'version 2', keys: { '\x001': [2, 0xff] }, rows: ['a1', 'b1'] },
+  { coding: 'version 2, all wildcards', keys: { '\0\0': [2, 2] }, rows: ['a1', 'a2', 'b1'] },
+  { coding: 'version 1', keys: { '\x001': [0, 0xff] }, rows: ['a1', 'b1'] },
+  {
+    coding: 'version 1, one key all wildcards',
+    keys: { '\0\0': [0, 0], 'b\0': [0xff, 0] },
+    rows: ['a1', 'a2', 'b1'],
+  },
+  { coding: 'either version, no wildcard', keys: { a2: [0xff, 0xff] }, rows: ['a2'] },
+  { coding: '0 and 1', keys: { '\x001': [1, 0] }, rows: ['a1', 'b1'] },
+  { coding: '0 and 1, no wildcard', keys: { a2: [0, 0] }, rows: ['a2'] },
+  { coding: '0 and 1, a key of zeros', keys: { '\0\0': [0, 0] }, rows: [] },
+  { coding: '0 and 1, both kinds', keys: { a2: [0, 0], 'b\0': [0, 1] }, rows: ['a2', 'b1'] },
+])('a FuzzyRowFilter without is_mask_v2, coded in $coding', async ({ keys, rows }) => {
   await using server = await served();
   for (const row of ['a1', 'a2', 'b1']) await server.store.table('t').put(row, { 'f:q': '' });
-  const keys = message((w) =>
-    nested(w, 1, (pair) => {
-      pair.bytes(1, Buffer.from('\x001'));
-      pair.bytes(2, Uint8Array.from(mask));
-    }),
-  );
-  const scan = openScan(server.name, { filter: filter('FuzzyRowFilter', keys) }, { rows: 10 });
+  const body = message((w) => {
+    for (const [pattern, mask] of Object.entries(keys)) {
+      nested(w, 1, (pair) => {
+        pair.bytes(1, Buffer.from(pattern));
+        pair.bytes(2, Uint8Array.from(mask));
+      });
+    }
+  });
+  const scan = openScan(server.name, { filter: filter('FuzzyRowFilter', body) }, { rows: 10 });
   const { cells } = await server.client.call('Scan', scan);
   expect(cellTexts(cells).map((text) => text.split('/')[0])).toEqual(rows);
 });
