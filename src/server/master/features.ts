@@ -4,6 +4,7 @@
  */
 import { DoNotRetryIOException } from '../../base/model/index.ts';
 import type { Decoded } from '../../protocol/hbase/admin/schema.ts';
+import { MessageWriter, serverNameText } from '../../protocol/hbase/index.ts';
 import { boolMessage, noLogEntries, nothing } from '../meta/handlers.ts';
 import type { Handler, Handlers } from '../meta/handlers.ts';
 import { RemoteException } from '../rpc/exceptions.ts';
@@ -54,6 +55,7 @@ export function plainHandlers(master: Master): Handlers {
     EnableReplicationPeer: noReplication,
     DisableReplicationPeer: noReplication,
     UpdateReplicationPeerConfig: noReplication,
+    TransitReplicationPeerSyncReplicationState: noReplication,
     IsReplicationPeerEnabled: noReplication,
     GetReplicationPeerModificationProcedures: nothing,
     ListReplicationPeers: nothing,
@@ -81,6 +83,14 @@ export function featureHandlers(master: Master): AdminHandlers {
         `No registered Master Coprocessor Endpoint found for ${call?.service ?? ''}`,
       );
     },
+    rollAllWALWriters: (request, call) =>
+      master.procedure({ request, call, kind: 'LogRollProcedure' }, async () => {
+        // As for RollWALWriter, nothing is rolled: the WAL's files are not for clients to read.
+        // LastHighestWalFilenum maps each server to a file's number, which in HBase is a time.
+        const server = serverNameText(master.cluster.serverName(call.peer));
+        const entry = new MessageWriter().text(1, server).int(2, master.engine.env.clock.nowMs());
+        return new MessageWriter().bytes(1, entry.finish()).finish();
+      }),
     getProcedureResult: ({ procId }) => procedures.result(Number(procId ?? 0)),
     AbortProcedure: () => ({ value: false }),
     GetProcedures: () => ({ procedures: procedures.list() }),

@@ -4,6 +4,7 @@ import type { Cluster } from '../meta/index.ts';
 import type { RpcService } from '../rpc/service.ts';
 import { clusterStatus } from './cluster_status.ts';
 import { featureHandlers, plainHandlers } from './features.ts';
+import { PLAIN_GROUP_HANDLERS, groupHandlers } from './groups.ts';
 import { hbckService } from './hbck.ts';
 import { Locks, lockService } from './locks.ts';
 import { Master } from './master.ts';
@@ -25,6 +26,7 @@ function masterService(master: Master, locks: Locks, files?: ClusterFiles): RpcS
     'MasterService',
     {
       ...featureHandlers(master),
+      ...groupHandlers(master),
       ...switchHandlers(master),
       ...tableHandlers(master),
       ...namespaceHandlers(master),
@@ -35,6 +37,6 @@ function masterService(master: Master, locks: Locks, files?: ClusterFiles): RpcS
         status: clusterStatus(master, request.values, call),
       }),
     },
-    plainHandlers(master),
+    { ...plainHandlers(master), ...PLAIN_GROUP_HANDLERS },
   );
 }

@@ -13,7 +13,7 @@ import { FILES_TABLE, META_TABLE, NAMESPACE_TABLE } from '../meta/index.ts';
 import type { Cluster } from '../meta/index.ts';
 import type { RpcCall } from '../rpc/service.ts';
 import { Procedures, nonceOf } from './procedures.ts';
-import type { Nonced } from './procedures.ts';
+import type { Nonced, Work } from './procedures.ts';
 
 export class Master {
   readonly cluster: Cluster;
@@ -29,7 +29,7 @@ export class Master {
   /** Runs the work as a procedure and returns its id. */
   async procedure(
     { request, call, kind, failsLater = false }: ProcedureCall,
-    work: () => Promise<void>,
+    work: Work,
   ): Promise<{ procId: number }> {
     const owner = call.peer.user;
     const asked = { kind, owner, nonce: nonceOf(request), failsLater };

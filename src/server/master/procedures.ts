@@ -27,6 +27,7 @@ interface Procedure {
   updatedMs: number;
   isDone: boolean;
   error: Error | null;
+  result: Uint8Array | null;
   readonly done: Promise<void>;
 }
 
@@ -39,6 +40,9 @@ interface ProcedureRequest {
   /** A failure is reported only in the procedure's result. */
   readonly failsLater?: boolean;
 }
+
+/** A procedure's work. It may return a message, which becomes the procedure's result. */
+export type Work = () => Promise<Uint8Array | void>;
 
 export class Procedures {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
@@ -59,7 +63,7 @@ export class Procedures {
    * Runs the work and returns its id. Throws the work's error if it fails within FIRST_ANSWER_MS,
    * unless the request has `failsLater`.
    */
-  async run(request: ProcedureRequest, work: () => Promise<void>): Promise<number> {
+  async run(request: ProcedureRequest, work: Work): Promise<number> {
     const { nonce } = request;
     const known = nonce === null ? undefined : this.#byNonce.get(nonce);
     const procedure = known ?? this.#start(request, work);
@@ -73,9 +77,10 @@ export class Procedures {
     throw error;
   }
 
-  #start({ kind, owner }: ProcedureRequest, work: () => Promise<void>): Procedure {
+  #start({ kind, owner }: ProcedureRequest, work: Work): Procedure {
     const nowMs = this.#env.clock.nowMs();
-    const finish = (error: Error | null): void => {
+    const finish = (error: Error | null, result?: Uint8Array | void): void => {
+      procedure.result = result ?? null;
       procedure.isDone = true;
       procedure.error = error;
       procedure.updatedMs = this.#env.clock.nowMs();
@@ -88,8 +93,9 @@ export class Procedures {
       updatedMs: nowMs,
       isDone: false,
       error: null,
+      result: null,
       done: work().then(
-        () => finish(null),
+        (result) => finish(null, result),
         (error: unknown) => finish(toError(error)),
       ),
     };
@@ -121,9 +127,10 @@ export class Procedures {
   result(id: number): Encodable<'ProcedureResult'> {
     const procedure = this.#byId.get(id);
     if (procedure === undefined) return { state: RESULT.notFound };
-    const { submittedMs, updatedMs, isDone, error } = procedure;
+    const { submittedMs, updatedMs, isDone, error, result } = procedure;
     const failure = error === null ? null : describeFailure(error);
-    return { state: isDone ? RESULT.finished : RESULT.running, submittedMs, updatedMs, failure };
+    const state = isDone ? RESULT.finished : RESULT.running;
+    return { state, submittedMs, updatedMs, result, failure };
   }
 
   /** Returns the running and the kept procedures, the newest last. */

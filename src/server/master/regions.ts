@@ -1,10 +1,15 @@
 /**
  * MasterService's methods on regions. With one server, moves and assignments have nothing to do.
+ * Nor has a reopening, because a change of a descriptor takes effect at once.
  */
 import { encodedRegionName } from '../../storage/manifest/index.ts';
 import { ConstraintException, UnknownRegionException } from '../../base/model/index.ts';
 import type { Region } from '../../storage/region/index.ts';
-import { decodeRegionInfo, decodeRegionSpecifier } from '../../protocol/hbase/index.ts';
+import {
+  decodeRegionInfo,
+  decodeRegionSpecifier,
+  decodeTableName,
+} from '../../protocol/hbase/index.ts';
 import type { RegionInfo } from '../../protocol/hbase/index.ts';
 import type { TableState } from '../../core/engine/index.ts';
 import { META_ENCODED_NAME, META_REGION_NAME } from '../meta/index.ts';
@@ -50,6 +55,15 @@ export function regionHandlers(master: Master): AdminHandlers {
         await regionChanges.truncate(catalog.enabled(table.name), region);
       });
     },
+    ReopenTableRegions: (request, call) =>
+      master.procedure({ request, call, kind: 'ReopenTableRegionsProcedure' }, async () => {
+        const name = decodeTableName(nested(request.name));
+        if (isSystemTable(name) || !master.table(name).enabled) return;
+        for (const { table, region } of request.regions.map((one) => regionOf(master, one))) {
+          if (table.name === name) continue;
+          throw new UnknownRegionException(`${region.encodedName} is not a region of ${name}`);
+        }
+      }),
     MoveRegion: stay,
     AssignRegion: stay,
     UnassignRegion: stay,

@@ -259,7 +259,7 @@ function descriptorsMessage(
 }
 
 /** Returns the descriptors of all tables, system tables included, sorted by namespace and name. */
-function schemasOf(master: Master): TableSchema[] {
+export function schemasOf(master: Master): TableSchema[] {
   const user = master.engine.catalog.userTables().map(({ schema }) => schema);
   return [...user, ...master.cluster.system.schemas].sort((a, b) => compareNames(a.name, b.name));
 }

@@ -5,7 +5,8 @@
  *                  6 mem_store_size_MB, 8 read_requests_count, 9 write_requests_count,
  *                  21 store_ref_count, 28 region_size_MB
  *     ServerLoad   1 number_of_requests, 2 total_number_of_requests, 3 used_heap_MB, 4 max_heap_MB, 5 region_loads,
- *                  7 report_start_time, 8 report_end_time, 9 info_server_port
+ *                  7 report_start_time, 8 report_end_time, 9 info_server_port,
+ *                  and for HBase 3 only: 13 read_requests_count, 14 write_requests_count
  */
 import type { RegionDescription } from '../../base/model/index.ts';
 import { MessageWriter, encodeRegionSpecifier } from '../../protocol/hbase/index.ts';
@@ -62,17 +63,19 @@ function regionLoad({ engine }: Cluster, region: RegionDescription): Uint8Array 
 
 export function serverLoad(cluster: Cluster): Uint8Array {
   const regions = cluster.engine.describeRegions(undefined);
-  let requests = 0;
-  for (const { readRequests, writeRequests } of regions) requests += readRequests + writeRequests;
+  const reads = regions.reduce((sum, { readRequests }) => sum + readRequests, 0);
+  const writes = regions.reduce((sum, { writeRequests }) => sum + writeRequests, 0);
   const { memstoreHeapBytes, memstoreLimitBytes } = cluster.engine.status();
   return new MessageWriter()
     .int(1, 0)
-    .int(2, requests)
+    .int(2, reads + writes)
     .int(3, Math.ceil(memstoreHeapBytes / MIB))
     .int(4, Math.ceil(memstoreLimitBytes / MIB))
     .allBytes(5, regionLoads(cluster, null))
     .int(7, cluster.place.startCode)
     .int(8, cluster.engine.env.clock.nowMs())
     .int(9, cluster.place.httpPort)
+    .int(13, reads)
+    .int(14, writes)
     .finish();
 }

@@ -1,8 +1,8 @@
 /**
  * The administrative messages, for the client and the server. Field numbers are those of HBase's
  * Master.proto, Admin.proto, Registry.proto, LockService.proto, Snapshot.proto, Replication.proto,
- * WAL.proto, Procedure.proto, ClusterStatus.proto and ErrorHandling.proto; messages of one shape
- * share a name.
+ * WAL.proto, Procedure.proto, ClusterStatus.proto, RSGroupAdmin.proto and ErrorHandling.proto;
+ * messages of one shape share a name.
  *
  * Table names, descriptors and regions are declared as bytes, which is the same on the wire.
  * `messages.ts` converts them, because hbase:meta, znodes and files also hold them.
@@ -21,6 +21,7 @@ const MASTER_MESSAGES = {
   Text: { value: [1, 'string'] },
   Nested: { value: [1, 'bytes'] },
   Named: { name: [1, 'bytes'], nonceGroup: [2, 'uint64'], nonce: [3, 'uint64'] },
+  Nonced: { nonceGroup: [1, 'uint64'], nonce: [2, 'uint64'] },
   Names: { names: [1, 'bytes[]'] },
 
   CreateNamespace: { descriptor: [1, 'bytes'], nonceGroup: [2, 'uint64'], nonce: [3, 'uint64'] },
@@ -84,6 +85,12 @@ const MASTER_MESSAGES = {
     nonce: [4, 'uint64'],
   },
   MergeRegions: { regions: [1, 'bytes[]'], nonceGroup: [4, 'uint64'], nonce: [5, 'uint64'] },
+  ReopenRegions: {
+    name: [1, 'bytes'],
+    regions: [2, 'bytes[]'],
+    nonceGroup: [3, 'uint64'],
+    nonce: [4, 'uint64'],
+  },
   SetSwitch: { on: [1, 'bool'], synchronous: [2, 'bool'], kinds: [3, 'int32[]'] },
   Normalize: { names: [1, 'bytes[]'], regex: [2, 'string'], namespace: [3, 'string'] },
   Balanced: { ran: [1, 'bool'], movesCalculated: [2, 'uint32'], movesExecuted: [3, 'uint32'] },
@@ -106,6 +113,12 @@ const MASTER_MESSAGES = {
   PeerConfig: { clusterKey: [1, 'string'], tables: [5, 'PeerTable[]'], replicateAll: [8, 'bool'] },
   AddPeer: { id: [1, 'string'], config: [2, 'PeerConfig'], state: [3, 'Kind'] },
 
+  Group: { name: [1, 'string'], tables: [3, 'bytes[]'], servers: [4, 'bytes[]'] },
+  WithGroup: { group: [1, 'Group'] },
+  Groups: { groups: [1, 'Group[]'] },
+  Address: { host: [1, 'string'], port: [2, 'uint32'] },
+  WithAddress: { server: [2, 'Address'] },
+
   Procedure: { procId: [1, 'uint64'] },
   Cause: { className: [1, 'string'], message: [2, 'string'] },
   Failure: { source: [1, 'string'], cause: [2, 'Cause'] },
@@ -113,6 +126,7 @@ const MASTER_MESSAGES = {
     state: [1, 'int32'],
     submittedMs: [2, 'uint64'],
     updatedMs: [3, 'uint64'],
+    result: [4, 'bytes'],
     failure: [5, 'Failure'],
   },
   ProcedureInfo: {
@@ -212,6 +226,7 @@ const MASTER_METHODS = {
   SplitRegion: ['SplitRegion', 'Procedure'],
   MergeTableRegions: ['MergeRegions', 'Procedure'],
   TruncateRegion: ['Named', 'Procedure'],
+  ReopenTableRegions: ['ReopenRegions', 'Procedure'],
   MoveRegion: ['Nested', 'Empty'],
   AssignRegion: ['Nested', 'Empty'],
   UnassignRegion: ['Nested', 'Empty'],
@@ -253,6 +268,13 @@ const MASTER_METHODS = {
   ListReplicationPeers: ['Named', 'Names'],
   GetReplicationPeerConfig: ['Text', 'Empty'],
 
+  ListRSGroupInfos: ['Empty', 'Groups'],
+  ListTablesInRSGroup: ['Text', 'Names'],
+  GetRSGroupInfo: ['Text', 'WithGroup'],
+  GetRSGroupInfoOfTable: ['Nested', 'WithGroup'],
+  GetRSGroupInfoOfServer: ['WithAddress', 'WithGroup'],
+
+  rollAllWALWriters: ['Nonced', 'Procedure'],
   getProcedureResult: ['Procedure', 'ProcedureResult'],
   AbortProcedure: ['Empty', 'Flag'],
   GetProcedures: ['Empty', 'Procedures'],
