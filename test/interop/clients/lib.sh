@@ -55,6 +55,18 @@ start_server() {
   thrift2=$(sed -E 's/.*"thrift2":"([^"]*)".*/\1/' "$server_out")
 }
 
+# serve_on_default_ports [FOLDER]: `cellar serve`, without HTTP. It is stopped when the script ends.
+serve_on_default_ports() {
+  : > "$cache/ready"
+  node "${CELLAR_DIST:-$root/dist}/cli/main.cjs" serve "$@" --json --http-port off > "$cache/ready" 2> "$cache/server.log" &
+  server_pid=$!
+  trap 'kill $server_pid 2>/dev/null || :' EXIT
+  until grep -q '"ready":true' "$cache/ready"; do
+    kill -0 "$server_pid" 2>/dev/null || { cat "$cache/server.log" "$cache/ready"; exit 1; }
+    sleep 0.05
+  done
+}
+
 # python_with PACKAGE…: a Python that has these packages, installed once.
 python_with() {
   dir=$cache/python/$(echo "$*" | tr -c 'a-zA-Z0-9.\n' '-')

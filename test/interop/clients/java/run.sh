@@ -3,7 +3,7 @@
 . "$(dirname "$0")/../lib.sh"
 start_server
 status=0
-for version in ${*:-2.4.15 2.5.11-hadoop3 2.6.4-hadoop3 3.0.0-alpha-3}; do
+for version in ${*:-2.4.15 2.5.11-hadoop3 2.6.4-hadoop3 2.6.7 3.0.1}; do
   lib=$(java_client_jars "$version")
   classes=$cache/java-$version
   mkdir -p "$classes"

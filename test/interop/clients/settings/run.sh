@@ -5,14 +5,7 @@
 cellar=${CELLAR_DIST:-$root/dist}/cli/main.cjs
 out=$cache/settings
 mkdir -p "$out"
-: > "$out/ready"
-node "$cellar" serve --json --http-port off > "$out/ready" 2> "$out/server.log" &
-server_pid=$!
-trap 'kill $server_pid 2>/dev/null || :' EXIT
-until grep -q '"ready":true' "$out/ready"; do
-  kill -0 "$server_pid" 2>/dev/null || { cat "$out/server.log" "$out/ready"; exit 1; }
-  sleep 0.05
-done
+serve_on_default_ports
 
 rows=$(sed -n '/^## Client settings/,/^##/p' "$root/docs/server.md" | sed -n '/^|---/,/^$/p' | grep '^| ')
 # settings_of CLIENT: prints the code in the settings of the row that begins so, as words.
@@ -21,8 +14,8 @@ settings_of() {
 }
 [ "$(echo "$rows" | wc -l)" = 5 ] || { echo 'the table has a row without a test'; exit 1; }
 
-# The last row's clients have suites of their own. No Java client with URIs is tried.
-urls=$(settings_of 'Java with connection URIs')
+# The last row's clients have suites of their own, and examples.sh tries a Java client with a URI.
+urls=$(settings_of 'Java 3;')
 node "$cellar" shell --server "$(echo "$urls" | head -1)" -e "create 't', 'f'" > /dev/null
 for url in $urls; do
   node "$cellar" shell --server "$url" -e list | grep -x t > /dev/null
@@ -36,10 +29,7 @@ try() {
   row=$1
   shift
   for version; do
-    case $version in
-      3.*) lib=$(maven_jars "client-$version" "org.apache.hbase:hbase-client:$version") ;;
-      *) lib=$(java_client_jars "$version") ;;
-    esac
+    lib=$(java_client_jars "$version")
     javac -J-XX:TieredStopAtLevel=1 --release 8 -nowarn -proc:none -cp "$lib/*" -d "$out" "$here/settings/Connect.java"
     for java in ${JAVAS:-java}; do
       # shellcheck disable=SC2086
@@ -53,6 +43,6 @@ try() {
   done
 }
 try 'Java 1 and 2' 1.7.2 2.2.7 2.6.4-hadoop3
-try 'Java 3, and 2.5 and later' 2.5.11-hadoop3 2.6.4-hadoop3 3.0.0-beta-1
+try 'Java 2.5 and later' 2.5.11-hadoop3 2.6.4-hadoop3 3.0.1
 try 'Java 2.3 to 2.6' 2.4.15 2.6.4-hadoop3
 exit $status
