@@ -114,9 +114,10 @@ const EVERYWHERE: readonly Step[] = [
   ['count @', '', 1, /^TableNotEnabledException/],
   ['enable @', 'Enabled table @\n'],
   ['drop @_clone --force', 'Dropped table @_clone\n'],
-  ['namespace create @', 'Created namespace @\n'],
-  ['namespace list', /^@$/m],
-  ['namespace drop @', 'Dropped namespace @\n'],
+  // Not the table's name: HBase 3.0.1 would delete that table's state with the namespace.
+  ['namespace create @_space', 'Created namespace @_space\n'],
+  ['namespace list', /^@_space$/m],
+  ['namespace drop @_space', 'Dropped namespace @_space\n'],
   ['create @_purged f', 'Created table @_purged\n'],
   ['export @_purged /before', /^@_purged: 0 row/],
   ['delete @_purged a', /^Deleted /],
