@@ -16,7 +16,7 @@ import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll } from 'vitest';
 import { kill } from '../../support/processes.ts';
 
-export const FLINK_VERSION = process.env['FLINK_VERSION'] ?? '2.0.0';
+export const FLINK_VERSION = process.env['FLINK_VERSION'] ?? '2.4.0';
 export const FLINK_LINE = FLINK_VERSION.startsWith('1.') ? '1.20' : '2';
 
 const CONNECTOR = path.resolve(import.meta.dirname, '../../../connectors/flink');

@@ -15,7 +15,12 @@ if [ ! -d "$home" ]; then
   python3 -m pip download -q --no-deps --only-binary :all: --python-version 3.11 "apache-flink==$1" >&2
   python3 -m pip download -q --no-deps "apache-flink-libraries==$1" >&2
   python3 -m zipfile -e apache_flink-*.whl wheel
-  tar xzf apache?flink?libraries-*.tar.gz --strip-components 1
+  # Newer releases of the libraries are wheels too.
+  if [ -f apache_flink_libraries-*.whl ]; then
+    python3 -m zipfile -e apache_flink_libraries-*.whl . && mv pyflink deps
+  else
+    tar xzf apache?flink?libraries-*.tar.gz --strip-components 1
+  fi
   mv wheel/pyflink/conf deps/
   mv wheel/pyflink/bin/* deps/bin/
   chmod +x deps/bin/*

@@ -1,11 +1,11 @@
 /** The first job of docs/flink.md, through the distribution's SQL client, and a job under kills. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { flinkTable } from '../../../console/tables/flink.ts';
 import { encodeValue, saveColumnTypes } from '../../../src/base/model/index.ts';
 import { textOf } from '../../support/pages.ts';
-import { until, useCluster } from './cluster.ts';
+import { FLINK_VERSION, until, useCluster } from './cluster.ts';
 import { numbers, serveTables } from './tables.ts';
 
 const cluster = useCluster();
@@ -83,4 +83,43 @@ test('each record arrives once while the TaskManager and the server are killed',
   expect(await job.ended()).toBe('FINISHED');
   const records = (await cellar.rows('t')).map((row) => parseInt(row.rowText));
   expect(records.sort((a, b) => a - b)).toEqual(Array.from({ length: 3000 }, (_, i) => i + 1));
+});
+
+const hasOnConflict = FLINK_VERSION.localeCompare('2.3', 'en', { numeric: true }) >= 0;
+
+describe.runIf(hasOnConflict)('an append-only query into a table with a primary key', () => {
+  const ALLOWED = { 'sink.allow-on-conflict': 'true' };
+  // DO NOTHING decides by watermarks.
+  const SOURCE = `CREATE TABLE numbers (n BIGINT, t AS TO_TIMESTAMP_LTZ(n, 0), WATERMARK FOR t AS t)
+    WITH ('connector' = 'datagen', 'fields.n.kind' = 'sequence', 'fields.n.start' = '1', 'fields.n.end' = '3')`;
+
+  /** Writes 1, 2 and 3 to one row under Flink's defaults, and returns the table's values. */
+  async function written(clause: string, options = {}, key = ', PRIMARY KEY (k) NOT ENFORCED') {
+    const cellar = await serveTables({ name: 't', families: ['d'] });
+    const job = await cluster.submit(
+      [
+        SOURCE,
+        cellar.declare('t', `k STRING, d ROW<v STRING>${key}`, options),
+        `INSERT INTO t SELECT CAST(n / 10 AS STRING), ROW(v)
+           FROM (SELECT n, CAST(n AS STRING) AS v FROM numbers) ${clause}`,
+      ],
+      { 'table.exec.sink.require-on-conflict': 'true', 'execution.checkpointing.interval': '1 s' },
+    );
+    expect(await job.ended()).toBe('FINISHED');
+    return (await cellar.rows('t')).map((row) => row.text('d:v'));
+  }
+
+  test('needs no ON CONFLICT', async () => {
+    expect(await written('')).toEqual(['3']);
+  });
+
+  test('takes the clause with sink.allow-on-conflict, and then needs it', async () => {
+    expect(await written('ON CONFLICT DO DEDUPLICATE', ALLOWED)).toEqual(['3']);
+    expect(await written('ON CONFLICT DO NOTHING', ALLOWED)).toEqual(['1']);
+    await expect(written('', ALLOWED)).rejects.toThrow('specify an ON CONFLICT clause');
+  });
+
+  test('is refused the option without that key', async () => {
+    await expect(written('ON CONFLICT DO NOTHING', ALLOWED, '')).rejects.toThrow('PRIMARY KEY (k)');
+  });
 });

@@ -27,6 +27,8 @@ final class CellarOptions {
       key("sink.ignore-null-value").booleanType().defaultValue(false);
   static final ConfigOption<Boolean> REQUIRE_PRIMARY_KEY =
       key("sink.require-primary-key").booleanType().defaultValue(true);
+  static final ConfigOption<Boolean> ALLOW_ON_CONFLICT =
+      key("sink.allow-on-conflict").booleanType().defaultValue(false);
   static final ConfigOption<Boolean> ASCENDING_TIMESTAMPS =
       key("sink.ascending-timestamps").booleanType().defaultValue(false);
   static final ConfigOption<DeliveryGuarantee> DELIVERY_GUARANTEE =
@@ -54,6 +56,7 @@ final class CellarOptions {
           NULL_STRING_LITERAL,
           IGNORE_NULL_VALUE,
           REQUIRE_PRIMARY_KEY,
+          ALLOW_ON_CONFLICT,
           ASCENDING_TIMESTAMPS,
           DELIVERY_GUARANTEE,
           LABEL_PREFIX,

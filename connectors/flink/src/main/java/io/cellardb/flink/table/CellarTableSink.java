@@ -56,7 +56,30 @@ final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata
     requested.getContainedKinds().stream()
         .filter(kind -> kind != RowKind.UPDATE_BEFORE)
         .forEach(mode::addContainedKind);
+    if (options.get(CellarOptions.ALLOW_ON_CONFLICT)) {
+      checkCanResolveConflicts();
+      mode.addContainedKind(RowKind.UPDATE_AFTER);
+    }
     return mode.build();
+  }
+
+  /**
+   * Flink 2.3 allows ON CONFLICT only into a sink that declares upserts, and then also demands the
+   * clause, even of an append-only query. A sink is not shown the statement, so the user must say
+   * which it is. Without a primary key, Flink would accept the clause and ignore it.
+   */
+  private void checkCanResolveConflicts() {
+    if (connection.scattersRows()) {
+      throw new ValidationException(connection.scatterRefusal("ON CONFLICT"));
+    }
+    if (schema.getPrimaryKey().isEmpty()) {
+      throw new ValidationException(
+          "Cannot set '%s' for table %s without a primary key: Flink would ignore ON CONFLICT. Declare PRIMARY KEY (%s) NOT ENFORCED."
+              .formatted(
+                  CellarOptions.ALLOW_ON_CONFLICT.key(),
+                  options.get(CellarOptions.TABLE_NAME),
+                  keyName()));
+    }
   }
 
   @Override
