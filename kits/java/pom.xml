@@ -21,6 +21,7 @@
     <module>testing</module>
     <module>hbase-testing-util</module>
     <module>hbase1-testing-util</module>
+    <module>hbase3-testing-util</module>
   </modules>
 
   <properties>
@@ -113,10 +114,10 @@
                     <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>2.0.6</version>
                   </artifactItem>
                   <artifactItem>
-                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-client</artifactId> <version>3.0.0-beta-1</version>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-client</artifactId> <version>3.0.1</version>
                   </artifactItem>
                   <artifactItem>
-                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>3.0.0-beta-1</version>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>3.0.1</version>
                   </artifactItem>
                   <artifactItem>
                     <groupId>org.apache.hadoop</groupId> <artifactId>hadoop-common</artifactId> <version>2.5.1</version>
@@ -141,7 +142,7 @@
                     <classifier>tests</classifier>
                   </artifactItem>
                   <artifactItem>
-                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>3.0.0-beta-1</version>
+                    <groupId>org.apache.hbase</groupId> <artifactId>hbase-common</artifactId> <version>3.0.1</version>
                     <classifier>tests</classifier>
                   </artifactItem>
                   <artifactItem>
@@ -210,6 +211,7 @@
             <sourceDirectory>testing/src</sourceDirectory>
             <sourceDirectory>hbase-testing-util/src</sourceDirectory>
             <sourceDirectory>hbase1-testing-util/src</sourceDirectory>
+            <sourceDirectory>hbase3-testing-util/src</sourceDirectory>
             <sourceDirectory>links/src</sourceDirectory>
             <sourceDirectory>tests/src</sourceDirectory>
           </sourceDirectories>

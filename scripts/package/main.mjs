@@ -59,7 +59,12 @@ async function buildExecutable() {
 
 function buildJars() {
   run('kits/java', 'mvn', ['-B', '-q', 'clean', 'package', '-DskipTests']);
-  for (const module of ['testing', 'hbase-testing-util', 'hbase1-testing-util']) {
+  for (const module of [
+    'testing',
+    'hbase-testing-util',
+    'hbase1-testing-util',
+    'hbase3-testing-util',
+  ]) {
     const jar = `cellar-${module}-${version}.jar`;
     copyFileSync(path.join(root, 'kits/java', module, 'target', jar), path.join(out, jar));
   }

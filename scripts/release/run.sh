@@ -41,7 +41,7 @@ platform=$(node -p 'process.platform + "-" + process.arch')
 cp build/cellar "$out/cellar-$version-$platform"
 cp build/LICENSE* "build/cellardb-$version-py3-none-any.whl" "$out"
 cp kits/java/pom.xml "$out/cellar-kits-$version.pom"
-for module in testing hbase-testing-util hbase1-testing-util; do
+for module in testing hbase-testing-util hbase1-testing-util hbase3-testing-util; do
   cp "kits/java/$module/target/cellar-$module-$version.jar" "$out"
   cp "kits/java/$module/pom.xml" "$out/cellar-$module-$version.pom"
 done

@@ -5,7 +5,7 @@ import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 const NUMBER = String.raw`\d+\.\d+\.\d+`;
 const UNRELEASED = /^## Unreleased$/m;
 const POMS = ['connectors/flink', 'kits/java'].concat(
-  ['testing', 'hbase-testing-util', 'hbase1-testing-util', 'tests'].map(
+  ['testing', 'hbase-testing-util', 'hbase1-testing-util', 'hbase3-testing-util', 'tests'].map(
     (name) => `kits/java/${name}`,
   ),
 );

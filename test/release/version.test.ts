@@ -16,6 +16,7 @@ const PLACES = [
   ['kits/java/testing/pom.xml', /<version>(.*)</],
   ['kits/java/hbase-testing-util/pom.xml', /<version>(.*)</],
   ['kits/java/hbase1-testing-util/pom.xml', /<version>(.*)</],
+  ['kits/java/hbase3-testing-util/pom.xml', /<version>(.*)</],
   ['kits/java/tests/pom.xml', /<version>(.*)</],
   ['kits/python/pyproject.toml', /^version = "(.*)"/m],
   ['src/io/version.ts', /VERSION = '(.*)'/],

@@ -65,9 +65,11 @@
                     <exclude>**/HBaseTestingUtil*.java</exclude>
                     <exclude>**/MiniZooKeeperCluster.java</exclude>
                     <exclude>**/QuorumWatcher.java</exclude>
+                    <exclude>**/SharedAsyncConnection.java</exclude>
                     <exclude>**/SingleProcessHBaseCluster.java</exclude>
                     <exclude>**/StartTestingClusterOption.java</exclude>
                     <exclude>**/TestingHBaseCluster*.java</exclude>
+                    <exclude>**/UtilityHelpers.java</exclude>
                   </excludes>
                 </resource>
               </resources>

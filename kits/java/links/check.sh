@@ -9,9 +9,7 @@ javac -J-XX:TieredStopAtLevel=1 -d "$jars" links/src/Links.java
 
 # These appear only in the signatures of methods that throw, or return null.
 OF_A_SERVER='needs \S*/(HMaster|HRegion|HRegionServer|JVMClusterUtil\S*|OnlineRegions|Region)$'
-# HBase 3 has dropped these, and HBaseTestingUtil does without them.
-OF_HBASE_2='^HBaseTestingUtility needs \S*/(HTableDescriptor|HBaseAdmin)\b'
-OF_HBASE_3='^HBaseTestingUtil needs \S*/AsyncConnection.isClosed'
+OF_HBASE_3='^SharedAsyncConnection needs \S*/AsyncConnection.isClosed'
 # HBase's own test of its ZooKeeper's command line. Only hbase-zookeeper has the result's class, which
 # the kit cannot name: clients that lack it could not reflect on the utility.
 OF_A_REAL_ZOOKEEPER='^TestZKMainServer needs \S*getZooKeeperWatcher'
@@ -41,14 +39,15 @@ behind() {
 status=0
 check testing 1.1.13 2.5.1
 check testing 2.0.6 2.5.1
-check testing 3.0.0-beta-1 3.4.2
+check testing 3.0.1 3.4.2
 check hbase1-testing-util 1.1.13 2.5.1 "$OF_A_SERVER"
 check hbase1-testing-util 1.7.2 3.4.2 "$OF_A_SERVER"
 check hbase-testing-util 2.0.6 2.5.1 "$OF_A_SERVER|$OF_HBASE_3"
-check hbase-testing-util 3.0.0-beta-1 3.4.2 "$OF_A_SERVER|$OF_HBASE_2"
+check hbase-testing-util 2.6.3 3.4.2 "$OF_A_SERVER"
+check hbase3-testing-util 3.0.1 3.4.2 "$OF_A_SERVER"
 behind hbase1-testing-util 1.1.13
 behind hbase1-testing-util 1.7.2
 behind hbase-testing-util 2.0.6 "$OF_A_REAL_ZOOKEEPER"
 behind hbase-testing-util 2.6.3 "$OF_A_REAL_ZOOKEEPER"
-behind hbase-testing-util 3.0.0-beta-1
+behind hbase3-testing-util 3.0.1
 exit $status

@@ -9,9 +9,10 @@
     -Pserver-ahead,…                 puts hbase-server and hbase-common's test jar before the kit
     -Pkit-first,…                    moves the kit before the jars of these two profiles
     -Phbase-1                        tests the utility of HBase 1, by default with the oldest client
-    -Phbase-3,kit                    tests HBaseTestingUtil, with the newest client and Hadoop
+    -Phbase-3,kit                    tests the utilities of HBase 3, with the newest client on Java 25
     -Pold-hadoop,kit                 picks the oldest client of HBase 2, and Hadoop 2.5
     -Pmini-cluster                   runs the package `contract` on HBase itself
+    -Phbase-3,mini-cluster-3         runs the tests of those utilities on HBase 3 itself
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
@@ -30,21 +31,22 @@
     <left.out>**/JobsTest.java</left.out>
     <left.out.by.client>**/ClientOf26Test.java</left.out.by.client>
     <left.out.by.line>**/lines/*.java</left.out.by.line>
-    <junit5.version>5.14.5</junit5.version>
+    <junit.version>5.14.5</junit.version>
     <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
+    <mini.cluster.options>-XX:TieredStopAtLevel=1 --add-opens=java.base/java.lang=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED --add-exports=java.base/jdk.internal.misc=ALL-UNNAMED</mini.cluster.options>
   </properties>
 
   <dependencies>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>
-      <version>${junit5.version}</version>
+      <version>${junit.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.junit.vintage</groupId>
       <artifactId>junit-vintage-engine</artifactId>
-      <version>${junit5.version}</version>
+      <version>${junit.version}</version>
       <scope>test</scope>
     </dependency>
   </dependencies>
@@ -197,39 +199,12 @@
       <id>hbase-3</id>
       <properties>
         <build.name>hbase-3</build.name>
-        <hbase.client>hbase-client</hbase.client>
-        <hbase.version>3.0.0-beta-1</hbase.version>
-        <left.out.by.line>none</left.out.by.line>
+        <kit.artifact>cellar-hbase3-testing-util</kit.artifact>
+        <hbase.version>3.0.1</hbase.version>
+        <junit.version>6.1.3</junit.version>
+        <maven.compiler.release>25</maven.compiler.release>
+        <left.out.by.line>**/HBase1Test.java</left.out.by.line>
       </properties>
-      <dependencies>
-        <dependency>
-          <groupId>org.apache.hadoop</groupId>
-          <artifactId>hadoop-common</artifactId>
-          <version>3.4.2</version>
-          <scope>test</scope>
-        </dependency>
-        <dependency>
-          <groupId>org.apache.hadoop</groupId>
-          <artifactId>hadoop-auth</artifactId>
-          <version>3.4.2</version>
-          <scope>test</scope>
-        </dependency>
-      </dependencies>
-      <build>
-        <plugins>
-          <plugin>
-            <artifactId>maven-compiler-plugin</artifactId>
-            <configuration>
-              <testIncludes>
-                <include>**/HBase3Test.java</include>
-                <include>**/ClockTest.java</include>
-                <include>**/OwnFiltersTest.java</include>
-                <include>**/Rows.java</include>
-              </testIncludes>
-            </configuration>
-          </plugin>
-        </plugins>
-      </build>
     </profile>
     <profile>
       <id>old-hadoop</id>
@@ -313,7 +288,7 @@
         <left.out>none</left.out>
         <!-- HBase's utility leaves java.io.tmpdir pointing at a folder that it has deleted. -->
         <reuseForks>false</reuseForks>
-        <argLine>-XX:TieredStopAtLevel=1 --add-opens=java.base/java.lang=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED --add-exports=java.base/jdk.internal.misc=ALL-UNNAMED</argLine>
+        <argLine>${mini.cluster.options}</argLine>
       </properties>
       <dependencies>
         <dependency>
@@ -363,6 +338,62 @@
               <failOnWarning>false</failOnWarning>
               <testIncludes>
                 <include>**/contract/*.java</include>
+              </testIncludes>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <id>mini-cluster-3</id>
+      <properties>
+        <build.name>mini-cluster-3</build.name>
+        <!-- HBase's jar brings this release of JUnit. -->
+        <junit.version>5.13.4</junit.version>
+        <maven.compiler.release>17</maven.compiler.release>
+        <reuseForks>false</reuseForks>
+        <argLine>${mini.cluster.options}</argLine>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.hbase</groupId>
+          <artifactId>hbase-shaded-testing-util</artifactId>
+          <version>${hbase.version}</version>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>org.mockito</groupId>
+          <artifactId>mockito-core</artifactId>
+          <version>4.11.0</version>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>commons-logging</groupId>
+          <artifactId>commons-logging</artifactId>
+          <version>1.3.0</version>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.hadoop</groupId>
+          <artifactId>hadoop-minikdc</artifactId>
+          <version>3.3.6</version>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>*</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+      </dependencies>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <failOnWarning>false</failOnWarning>
+              <testIncludes>
+                <include>**/HBase3UtilityTest.java</include>
               </testIncludes>
             </configuration>
           </plugin>

@@ -23,11 +23,12 @@ public class Signatures {
           "startMiniDFSCluster",
           "startMiniMapReduceCluster",
           "getZooKeeperWatcher",
+          "getAsyncConnection",
           "advanceClock",
           "cellarProcess");
 
-  /** HBase 2 has no classes of these names. */
-  static final String OF_HBASE_3 =
+  /** The helpers of HBase 3's own tests, which are not public, and which HBase 2 lacks. */
+  static final String NOT_PUBLIC =
       ".*/(HBaseTestingUtil|SingleProcessHBaseCluster|StartTestingClusterOption)[.$].*";
 
   public static void main(String[] jars) throws Exception {
@@ -43,7 +44,7 @@ public class Signatures {
         URLClassLoader kit =
             new URLClassLoader(urls.toArray(new URL[0]), ClassLoader.getPlatformClassLoader())) {
       for (String entry : jar.stream().map(Object::toString).toList()) {
-        if (!entry.matches("org/apache/[^$]*(\\$\\D+)?\\.class") || entry.matches(OF_HBASE_3)) {
+        if (!entry.matches("org/apache/[^$]*(\\$\\D+)?\\.class") || entry.matches(NOT_PUBLIC)) {
           continue;
         }
         String name = entry.replace(".class", "").replace('/', '.');

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Builds the executable and the kits as docs/testing.md says, and tests what was built. Needs
-# Java 17, Maven and Python, and installs the rest. Arguments select parts; all but `package` use
+# Java 17 and 25, Maven, Python and micromamba, and installs the rest. Arguments select parts; all but `package` use
 # the last build.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 . "$root/test/interop/kits/blocks.sh"
+. "$root/test/support/java17.sh"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 version=$(node -p 'require(process.argv[1]).version' "$root/package.json")
@@ -46,7 +47,7 @@ part_manual() {
   cd "$work/java"
   block xml 1 >pom.xml
   block java 1 >src/test/java/OrdersTest.java
-  expect 'Tests run: 2, Failures: 0, Errors: 0, Skipped: 0' mvn -B test
+  JAVA_HOME=$JAVA_25_HOME expect 'Tests run: 2, Failures: 0, Errors: 0, Skipped: 0' mvn -B test
   cd "$work/python"
   . .venv/bin/activate
   CLONE=$root expect "$version" bash -ec "$(block sh 2)"
@@ -96,14 +97,27 @@ part_lines() {
   kit_tests -Phbase-1
   kit_tests -Phbase-1 -Dhbase.version=1.7.2
   kit_tests -Pold-hadoop,kit
-  kit_tests -Phbase-3,kit
+  JAVA_HOME=$JAVA_25_HOME kit_tests -Phbase-3,kit
+}
+
+# The oldest supported Java, with the utilities of both lines that run on it.
+part_java-8() {
+  micromamba create -q -y -p "$work/java-8" -c conda-forge openjdk=8 >/dev/null
+  kit_tests -Djvm="$work/java-8/bin/java" -Dhbase.version=2.6.3-hadoop3 '-Dtest=!ServerSourceTest'
+  kit_tests -Djvm="$work/java-8/bin/java" -Phbase-1
 }
 
 # Checks against HBase itself what the contract tests expect, and the stand-ins' signatures.
 part_mini-cluster() {
-  kit_tests -Pmini-cluster
-  java -cp "$(class_path "$root/kits/java/tests" -Pmini-cluster)" "$root/test/interop/kits/Signatures.java" \
-    "$root/build/cellar-hbase-testing-util-$version.jar" "$root/build/cellar-testing-$version.jar"
+  on_mini_cluster hbase -Pmini-cluster
+  on_mini_cluster hbase3 -Phbase-3,mini-cluster-3
+}
+
+# on_mini_cluster LINE PROFILES
+on_mini_cluster() {
+  kit_tests "$2"
+  java -cp "$(class_path "$root/kits/java/tests" "$2")" "$root/test/interop/kits/Signatures.java" \
+    "$root/build/cellar-$1-testing-util-$version.jar" "$root/build/cellar-testing-$version.jar"
 }
 
 # class_path FOLDER [OPTION…]: prints the class path of the project in that folder.
@@ -135,7 +149,7 @@ part_beam() {
   expect 'OK (25 tests)' java -cp 'beam/*' org.junit.runner.JUnitCore org.apache.beam.sdk.io.hbase.HBaseIOTest
 }
 
-PARTS=(package executable manual python java clients orders lines breakpoint mini-cluster beam spark)
+PARTS=(package executable manual python java clients orders lines java-8 breakpoint mini-cluster beam spark)
 for part; do
   if [[ " ${PARTS[*]} " != *" $part "* ]]; then
     echo "no part is called $part; the parts are: ${PARTS[*]}" >&2

@@ -2,18 +2,17 @@ package org.apache.hadoop.hbase;
 
 import io.cellardb.testing.hbase.CreationHelpers;
 import io.cellardb.testing.hbase.RegionServers;
+import io.cellardb.testing.hbase.SharedAsyncConnection;
 import java.io.IOException;
-import java.util.concurrent.CompletionException;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hbase.client.AsyncConnection;
-import org.apache.hadoop.hbase.client.ConnectionFactory;
 import org.apache.hadoop.hbase.client.Scan;
 import org.apache.hadoop.hbase.client.Table;
 import org.apache.hadoop.hbase.client.TableDescriptor;
 
-/** Starts Cellar in the place of HBase 3's mini cluster. See {@link HBaseTestingUtility}. */
+/** The utility of HBase 3's own tests and of Phoenix. See {@link HBaseTestingUtility}. */
 public class HBaseTestingUtil extends CreationHelpers {
-  private AsyncConnection asyncConnection;
+  private final SharedAsyncConnection asyncConnection = new SharedAsyncConnection();
 
   public HBaseTestingUtil() {
     this(null);
@@ -77,21 +76,13 @@ public class HBaseTestingUtil extends CreationHelpers {
   }
 
   /** Returns a shared connection, which a shutdown closes. HBase declares a type of its server. */
-  public synchronized AsyncConnection getAsyncConnection() throws IOException {
-    try {
-      if (asyncConnection == null || asyncConnection.isClosed()) {
-        asyncConnection = ConnectionFactory.createAsyncConnection(conf).join();
-      }
-      return asyncConnection;
-    } catch (CompletionException e) {
-      throw new IOException("cannot connect to the mini cluster", e.getCause());
-    }
+  public AsyncConnection getAsyncConnection() throws IOException {
+    return asyncConnection.get(conf);
   }
 
   @Override
   public synchronized void closeConnection() throws IOException {
-    try (AsyncConnection closed = asyncConnection) {
-      asyncConnection = null;
+    try (SharedAsyncConnection closed = asyncConnection) {
       super.closeConnection();
     }
   }

@@ -23,6 +23,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /** The helpers of HBaseTestingUtility. */
+@SuppressWarnings("static") // countRows is static in HBase 3 only.
 class HelpersTest {
   static final HBaseTestingUtility UTIL = new HBaseTestingUtility();
   static final byte[] F = Bytes.toBytes("f");

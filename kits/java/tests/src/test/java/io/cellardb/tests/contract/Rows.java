@@ -39,10 +39,14 @@ public final class Rows {
     Configuration hasty = new Configuration(conf);
     hasty.setInt("hbase.client.retries.number", 1);
     hasty.setInt("hbase.client.operation.timeout", 3000);
-    try (Connection connection = ConnectionFactory.createConnection(hasty)) {
-      Put put = new Put(Bytes.toBytes("during")).addColumn(F, F, F);
-      assertThrows(IOException.class, () -> connection.getTable(TABLE).put(put));
-    }
+    // A client that does not ask ZooKeeper, as in HBase 3, already fails to connect.
+    assertThrows(
+        IOException.class,
+        () -> {
+          try (Connection connection = ConnectionFactory.createConnection(hasty)) {
+            connection.getTable(TABLE).put(new Put(Bytes.toBytes("during")).addColumn(F, F, F));
+          }
+        });
   }
 
   /** Returns the keys with spaces between them, or null if there is no table. */

@@ -21,6 +21,7 @@ import org.apache.hadoop.hbase.client.RowTooBigException;
 import org.apache.hadoop.hbase.client.Table;
 import org.apache.hadoop.hbase.client.TableDescriptorBuilder;
 import org.apache.hadoop.hbase.util.Bytes;
+import org.apache.hadoop.hbase.util.VersionInfo;
 import org.apache.hadoop.hbase.zookeeper.MiniZooKeeperCluster;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -72,6 +73,9 @@ class SettingsTest {
     Configuration own = HBaseConfiguration.create();
     own.set("hbase.zookeeper.quorum", UTIL.getZooKeeperWatcher().getQuorum());
     own.set("zookeeper.znode.parent", "/apps/hbase-unsecure");
+    if (VersionInfo.getVersion().startsWith("3.")) {
+      own.set("hbase.client.registry.impl", "org.apache.hadoop.hbase.client.ZKConnectionRegistry");
+    }
     try (Connection connection = ConnectionFactory.createConnection(own)) {
       Rows.add(connection, "a");
     }
