@@ -25,7 +25,7 @@ hash_of() {
     echo "$files"
     commands_of "$1"
     node --version | cut -d. -f1
-    env | grep -E '^(CELLAR_|(HBASE|FLINK)_VERSION=)' | LC_ALL=C sort
+    env | grep -E '^(CELLAR_|(HBASE|FLINK)_VERSION=|HBASE_LINE=)' | LC_ALL=C sort
   } | git hash-object --stdin
 }
 

@@ -46,7 +46,8 @@ has_tools() {
       has "${PROMTOOL:-promtool}"
       ;;
     recipes | linearizable) has go ;;
-    clients | kit* | flink-cluster) has_java && has python3 ;;
-    hbase* | diff | hfiles | snapshot-export | flink* | cluster) has_java ;;
+    kit-clients) has_java && has python3 micromamba ;;
+    clients | kits | flink-cluster) has_java && has python3 ;;
+    hbase* | diff | hfiles | snapshot-export | flink* | cluster* | java-examples) has_java ;;
   esac
 }

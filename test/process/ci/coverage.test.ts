@@ -73,7 +73,7 @@ const SUITES = new Map(
   ]),
 );
 const LONG = LONG_FILES.map((file) => path.relative('.', file));
-const STEPS = [...new Set(captures(read('.ci/commands.txt'), /^([a-z-]+):/gm))];
+const STEPS = [...new Set(captures(read('.ci/commands.txt'), /^([a-z0-9-]+):/gm))];
 
 const listIn = (name) =>
   captures(read('.ci/full'), new RegExp(`^${name}=\\(([^)]*)\\)`, 'gm')).flatMap((list) =>

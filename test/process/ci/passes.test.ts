@@ -19,7 +19,7 @@ function repository() {
   const commands = fs.readFileSync('.ci/commands.txt', 'utf8');
   const files = {
     '.gitignore': fs.readFileSync('.gitignore'),
-    '.ci/commands.txt': commands.replaceAll(/^([a-z-]+):.*/gm, '$1: step 60 sh test/suite $1'),
+    '.ci/commands.txt': commands.replaceAll(/^([a-z0-9-]+):.*/gm, '$1: step 60 sh test/suite $1'),
     '.ci/tools.sh': 'has_tools() { missing=tool; [ "$1" != "${LACKING:-}" ]; }',
     'test/suite': stub,
     'bin/npm': stub,
