@@ -24,6 +24,7 @@ public class Signatures {
           "startMiniMapReduceCluster",
           "getZooKeeperWatcher",
           "getAsyncConnection",
+          "numWorkers", // Only HBase 2 has it, but the class of options is shared.
           "advanceClock",
           "cellarProcess");
 

@@ -34,6 +34,9 @@ class HBase3UtilityTest {
 
   @BeforeAll
   static void start() throws Exception {
+    // HBase's web UIs need JAXB, which its shaded jar lacks.
+    UTIL.getConfiguration().setInt("hbase.master.info.port", -1);
+    UTIL.getConfiguration().setInt("hbase.regionserver.info.port", -1);
     UTIL.startMiniCluster();
   }
 
