@@ -3,6 +3,7 @@
  * getters read the current version, so two of them agree only within one synchronous step. Code
  * that waits keeps `current` and compares it afterwards.
  */
+import { highOf, isLess, lowOf } from '../../../base/cell/index.ts';
 import { Mutex } from '../../../io/index.ts';
 import type { Column, TableSchema, TableSettings, KeyedTable } from '../../../base/model/index.ts';
 import type { MutationBuffer, Region, Store } from '../../../storage/region/index.ts';
@@ -120,6 +121,17 @@ export class TableState {
     let bytes = 0;
     for (const region of this.regions) bytes += region.memstoreHeapBytes;
     return bytes;
+  }
+
+  /** Returns whether the table or its history has a cell of a later commit, apart from index entries. */
+  hasCellAfter(tso: bigint): boolean {
+    const [high, low] = [highOf(tso), lowOf(tso)];
+    const isNewer = (store: Store): boolean =>
+      store.hasFileAbove(high, low) ||
+      store.memstores.some(({ stats }) => isLess(high, low, stats.maxWriteHigh, stats.maxWriteLow));
+    return this.regions.some(({ stores }) =>
+      stores.some((store) => store.settings.index === undefined && isNewer(store)),
+    );
   }
 
   /** Returns false once the region was split, merged or truncated, or the table dropped. */

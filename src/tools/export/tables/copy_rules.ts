@@ -44,7 +44,7 @@ export async function judgeCopy(
   const related = positions.filter((position) => firsts.some((one) => isKin(position, one)));
   const [isFilled, hasStranger] = [positions.length > 0, related.length < positions.length];
   const isFollowed = firsts.every((one) => readPosition(engine, one) !== null);
-  // A copy of a store's folder cannot be told from that store until an import has filled it.
+  // A copy of a store's folder looks like that store until an import has filled it.
   const mayBeLive = (isWritten || !isFollowed) && firsts.some((one) => isOwnExport(engine, one));
   const isStale = isFilled
     ? whole.some((chain) => isNewChain(engine, chain, { replace, hasStranger })) ||

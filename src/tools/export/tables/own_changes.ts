@@ -11,7 +11,7 @@
  * last field is 0 or 1. A table that release 0.10.0 or an earlier one has filled has only positions
  * (import_position.ts).
  */
-import { highOf, isLess, joinHalves, lowOf, timestampAt, u32 } from '../../../base/cell/index.ts';
+import { joinHalves, timestampAt, u32 } from '../../../base/cell/index.ts';
 import { recordFamiliesOf } from '../../../base/model/index.ts';
 import type { TableSchema } from '../../../base/model/index.ts';
 import type { EmbeddedConnection, TableState } from '../../../core/engine/index.ts';
@@ -125,17 +125,7 @@ export class CopyMarks {
     // so does the timestamp of an imported marker.
     const explained = [tso, table.describedTso, tsoFrom((this.#exportedMs() ?? 0) + 1)];
     const purgedTso = findPurgedTso(this.#store.engine.manifest, table);
-    if (explained.every((one) => purgedTso > one)) return true;
-    const [high, low] = [highOf(tso), lowOf(tso)];
-    const stores = table.regions.flatMap((region) => region.stores);
-    return stores.some(
-      (store) =>
-        store.settings.index === undefined &&
-        (store.hasFileAbove(high, low) ||
-          store.memstores.some(({ stats }) =>
-            isLess(high, low, stats.maxWriteHigh, stats.maxWriteLow),
-          )),
-    );
+    return explained.every((one) => purgedTso > one) || table.hasCellAfter(tso);
   }
 
   /**
