@@ -44,10 +44,10 @@ test('a standby follows deploys, and keeps its writes after a failover', async (
 
 test.each([
   ["a push of one table leaves another store's table to that store", 634200522, undefined],
-  ['a copy without cells takes a new chain', 38814479, 'cron'],
+  ['a copy without cells takes a new chain', 56, 'cron'],
 ])('%s', async (_, seed, theme) => {
   const { done } = await run(seed, OPERATOR_STEPS_DEFAULT, theme);
-  expect(done[theme === 'cron' ? 'replaced' : 'kept in a snapshot']).toBeGreaterThan(0);
+  expect(done[theme === 'cron' ? 'empty copy' : 'kept in a snapshot']).toBeGreaterThan(0);
 });
 
 test('a seed replays: the same commands with the same outcomes', async () => {

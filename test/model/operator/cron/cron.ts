@@ -49,6 +49,14 @@ const compactOnRequest: Event = async (cron) => {
   cron.exports.mayBeFull = true;
 };
 
+/** The next chain then leaves the copy without any cell. */
+const erase: Event = async ({ shop, exports }) => {
+  await shop.drive(shop.deleteAll());
+  await shop.drive(shop.db.admin.flush('sessions'));
+  await shop.drive(shop.db.admin.compact('sessions', { major: true }));
+  exports.mayBeFull = true;
+};
+
 const deploy: Event = async (cron) => {
   await work(cron);
   if (await cron.shop.drive(cron.carts.deploy())) cron.exports.mayBeFull = true;
@@ -125,7 +133,18 @@ const judge: Event = async ({ shop, exports, backups }) => {
 };
 
 const DEPLOYS = [deploy, deploy, deploy, deploy, failOver];
-const DAYS = [work, work, work, maintain, maintain, restart, compactOnRequest, pause, ...DEPLOYS];
+const DAYS = [
+  work,
+  work,
+  work,
+  maintain,
+  maintain,
+  restart,
+  compactOnRequest,
+  erase,
+  pause,
+  ...DEPLOYS,
+];
 const NIGHTS = [night, night, overlap, overlap, diskAway, diskAway, powerCut, loseStore, newMonth];
 
 /** Throws OperatorFailure, or the error of a bug. */

@@ -64,30 +64,20 @@ export class ExportJob {
     const { site } = shop;
     const env = site.envOf();
     const copy = await openEmbedded(COPY, { ...OPTIONS, env });
-    const load = (replace: boolean) => copy.backups.import(this.#series, { create: true, replace });
-    if (this.#failedOver !== null && !(await this.#runAfterFailover(copy, () => load(true)))) {
+    const load = () => copy.backups.import(this.#series, { create: true, replace: true });
+    if (this.#failedOver !== null && !(await this.#runAfterFailover(copy, load))) {
       return copy.close();
     }
     if (this.#copy === 'of an older chain') {
-      const cells = [];
-      for (const name of await copy.admin.listTables()) {
-        cells.push(
-          ...(await copy
-            .table(name)
-            .scan({ raw: true, columns: ['d'] })
-            .toArray()),
-        );
-      }
-      const refusal = await load(false).then(() => '', String);
-      // Only `replace` adds the family of a new map.
-      const isRight =
-        cells.length === 0
-          ? /^$|has no family m/.test(refusal)
-          : refusal.includes('Give --replace');
-      check(isRight, `a copy with ${cells.length} cells answers a new chain with '${refusal}'`);
+      const cells = await copy.table('sessions').scan({ raw: true }).toArray();
+      const adding = copy.backups.import(this.#series, { tables: ['sessions'] });
+      const refusal = await adding.then(() => '', String);
+      if (cells.length === 0) check(refusal === '', `an empty copy is refused: ${refusal}`);
+      else check(refusal.includes('Give --replace'), `a new chain is not refused: ${refusal}`);
+      if (cells.length === 0) site.journal.count('empty copy');
       site.journal.count('replaced');
     }
-    const done = await load(true);
+    const done = await load();
     const warnings = done.flatMap((one) => one.warnings ?? []);
     if (done.some(({ altered }) => altered)) site.journal.count('altered');
     await this.#carts.expectEqual(copy);

@@ -67,6 +67,14 @@ export class Shop {
     this.#states.push({ tso, sessions });
   }
 
+  async deleteAll() {
+    for (const key of this.#states.at(-1)!.sessions.keys()) {
+      const sessions = new Map(this.#states.at(-1)!.sessions);
+      sessions.delete(key);
+      this.#states.push({ tso: await this.#table.delete(key), sessions });
+    }
+  }
+
   /** Forgets the commits that a restore has not brought back. */
   rewind(tso: bigint) {
     this.#states = this.#states.filter((state) => state.tso <= tso);
