@@ -48,6 +48,7 @@ const CHANGING: Readonly<Record<string, string>> = {
   compact: 'a --major',
   maintain: '',
   vacuum: 'a',
+  unpin: 'friday',
   'wal archive': '--off',
   'wal replay': '/backups',
   'backup create': '/backups',
@@ -131,6 +132,7 @@ async function fill(db: Connection, value: string): Promise<void> {
 
 async function contentOf(db: Connection): Promise<unknown[]> {
   const content: unknown[] = [await db.admin.listNamespaces(), await db.admin.listSnapshots()];
+  content.push((await db.listPins()).map(({ name }) => name));
   for (const name of await db.admin.listTables()) {
     const table = await db.admin.describeTable(name);
     const rows = table.enabled ? await db.table(name).scan().toArray() : [];
@@ -192,6 +194,7 @@ async function worldFor(name: string, isServed: boolean): Promise<World> {
   await withStore(async (db) => {
     await fill(db, 'old');
     await db.admin.createNamespace('spare');
+    if (name === 'unpin') await db.snapshot({ name: 'friday' });
     if (name === 'index')
       await declareTable(db, {
         name: 'records',
