@@ -75,10 +75,9 @@ def test_the_developers_store_is_ignored(monkeypatch, tmp_path):
     assert list(tmp_path.iterdir()) == []
 
 
-def test_the_servers_warnings_are_logged(monkeypatch, caplog):
-    monkeypatch.setenv("CELLAR_MEMSTORE_BYTE", "1")
-    with Server():
-        assert "did you mean CELLAR_MEMSTORE_BYTES" in caplog.text
+def test_the_servers_warnings_are_logged(caplog):
+    with Server("--durability", "SYNC_WAL"):
+        assert "--durability has no effect" in caplog.text
 
 
 @pytest.mark.parametrize("arguments", [[], ["--accept-coprocessors"]])
