@@ -3,6 +3,7 @@ package org.apache.hadoop.hbase;
 import io.cellardb.testing.hbase.SharedAsyncConnection;
 import io.cellardb.testing.hbase.UtilityHelpers;
 import java.io.IOException;
+import java.net.UnknownHostException;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hbase.client.AsyncConnection;
 import org.apache.hadoop.hbase.client.Scan;
@@ -37,6 +38,16 @@ public class HBaseTestingUtility extends UtilityHelpers {
     try (SharedAsyncConnection closed = asyncConnection) {
       super.closeConnection();
     }
+  }
+
+  /** The name is spelt as in HBase. */
+  public String getRpcConnnectionURI() throws UnknownHostException {
+    return "hbase+rpc://" + conf.get("hbase.masters");
+  }
+
+  public String getZkConnectionURI() {
+    // The cluster's key is quorum:port:znode.
+    return "hbase+zk://" + getClusterKey().replaceFirst(":/", "/");
   }
 
   public static int countRows(Table table) throws IOException {

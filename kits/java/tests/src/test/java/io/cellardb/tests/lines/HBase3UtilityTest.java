@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.URI;
 import java.util.List;
 import java.util.Set;
 import org.apache.hadoop.hbase.HBaseTestingUtility;
@@ -14,6 +15,7 @@ import org.apache.hadoop.hbase.TableName;
 import org.apache.hadoop.hbase.TableNotFoundException;
 import org.apache.hadoop.hbase.client.Admin;
 import org.apache.hadoop.hbase.client.CheckAndMutate;
+import org.apache.hadoop.hbase.client.ConnectionFactory;
 import org.apache.hadoop.hbase.client.Delete;
 import org.apache.hadoop.hbase.client.Get;
 import org.apache.hadoop.hbase.client.Scan;
@@ -63,6 +65,16 @@ class HBase3UtilityTest {
     TableDescriptor three = UTIL.createModifyableTableDescriptor("three").build();
     assertEquals(UTIL.createTableDescriptor(three.getTableName()), three);
     assertEquals(3, three.getColumnFamily(Bytes.toBytes("colfamily31")).getMaxVersions());
+  }
+
+  @Test
+  void givesUrisForConnections() throws Exception {
+    TableName name = numbers("reached").getName();
+    for (String uri : List.of(UTIL.getRpcConnnectionURI(), UTIL.getZkConnectionURI())) {
+      try (var connection = ConnectionFactory.createConnection(URI.create(uri))) {
+        assertEquals(10, HBaseTestingUtility.countRows(connection.getTable(name)));
+      }
+    }
   }
 
   @Test
