@@ -178,5 +178,7 @@ transcript() {
 
 # java_client_jars VERSION: HBase's shaded client.
 java_client_jars() {
-  maven_jars "java-$1" "org.apache.hbase:hbase-shaded-client:$1" org.slf4j:slf4j-nop:1.7.36
+  # The shaded 2.6.7 loads commons-logging at its first error, but does not depend on it.
+  case $1 in 2.6.7) set -- "$1" commons-logging:commons-logging:1.3.5 ;; esac
+  maven_jars "java-$1" "org.apache.hbase:hbase-shaded-client:$1" org.slf4j:slf4j-nop:1.7.36 ${2:+"$2"}
 }
