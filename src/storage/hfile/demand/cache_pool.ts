@@ -62,7 +62,7 @@ export class CachePool {
 
 function isBeingRead(member: Member): boolean {
   const { hits, misses } = member.cache.metrics();
-  const lookups = hits + misses + member.cache.indexes.hits;
+  const lookups = hits + misses + member.cache.indexes.hits + member.cache.pages.hits;
   const nowMs = member.clock.monotonicMs();
   if (lookups !== member.lookups) member.readMs = nowMs;
   member.lookups = lookups;

@@ -9,13 +9,12 @@
 import type { SeekKey } from '../../../base/cell/index.ts';
 import { invariant } from '../../../io/index.ts';
 import type { BlockKind, BlockRequest, CacheFile, CachedBlock } from '../block_cache.ts';
-import type { BloomMeta, KeyHash } from '../bloom.ts';
+import type { KeyHash } from '../bloom.ts';
 import { PROBE_ABSENT, PROBE_WAIT } from '../bloom_probe.ts';
 import type { BloomProbe } from '../bloom_probe.ts';
 import type { FileStamp } from '../data_block.ts';
 import type { IndexChunk } from '../index_chunk.ts';
 import type { Trailer } from '../metadata.ts';
-import type { HFileProperties } from '../properties.ts';
 import type { ReadAround } from '../read_around.ts';
 import { ROW_BLOCK_BYTES } from './row_block.ts';
 import type { RowBlock } from './row_block.ts';
@@ -40,11 +39,10 @@ const SEARCHES_PER_REQUEST = 4096;
 /** The part of `HFileReader` that a finder uses. */
 interface SearchedFile {
   readonly trailer: Trailer;
-  readonly properties: HFileProperties;
   readonly stamp: FileStamp | null;
   readonly root: IndexChunk;
   readonly indexLevels: number;
-  readonly bloom: BloomMeta | null;
+  readonly rowsMax: number;
   readonly probe: BloomProbe;
   readonly cached: CacheFile;
   readonly around: ReadAround;
@@ -207,14 +205,9 @@ export class RowFinder {
   }
 
   #makeIndex(): void {
-    const { bloom, properties, trailer, cached, root } = this.#reader;
+    const { rowsMax: rowCount, trailer, cached, root } = this.#reader;
     // Most gets then read a block, beside which the index would save little.
     if (trailer.plainSize > cached.budgetBytes) return;
-    const hasKeyPerRow = properties.bloomType === 'ROW' || properties.bloomType === 'ROWCOL';
-    const rowCount = Math.max(
-      0,
-      bloom !== null && hasKeyPerRow ? bloom.keyCount : trailer.cellCount,
-    );
     const blockCount = Math.max(root.entries.count, Math.ceil(trailer.plainSize / ROW_BLOCK_BYTES));
     if (!cached.indexes.admits(RowIndex.sizeOf(rowCount, blockCount))) return;
     this.#index = new RowIndex(rowCount, blockCount);
