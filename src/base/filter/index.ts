@@ -15,4 +15,5 @@ export { Meter } from './meter.ts';
 export { passesRow, rowConditionOf } from './row_condition.ts';
 export type { ColumnCondition, RowCondition } from './row_condition.ts';
 export { BinaryComparator, LongComparator } from './comparators.ts';
+export { edgesOf, valuesOf, type ValueTest } from './value_tests.ts';
 export { judgesWholeRows, testedColumns } from './tested_columns.ts';

@@ -24,6 +24,16 @@ export function joinTests(tests: readonly ValueTest[], needsOne: boolean): Value
   return new RangeTest(list, edges);
 }
 
+/** Returns the only values for which the test holds; null if it is no test of equality. */
+export const valuesOf = (test: ValueTest): readonly Uint8Array[] | null =>
+  test instanceof Comparison ? test.values : null;
+
+/** Returns `RangeTest#edges`; null unless the test compares bytes with a few operands. */
+export function edgesOf(test: ValueTest): readonly Uint8Array[] | null {
+  const ranges = test instanceof RangeTest ? test : joinTests([test, test], false);
+  return ranges instanceof RangeTest ? ranges.edges : null;
+}
+
 /** Ranges of bytes. Two bounds on a signed number take up to six comparisons, but have fewer edges. */
 class RangeTest implements ValueTest {
   /** In byte order: the values whose result differs from that of the values just below them. */
