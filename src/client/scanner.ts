@@ -21,7 +21,10 @@ export function remoteScanner(source: PageSource, spec: ScanSpec): Scanner {
     isClosed = true;
     source.close();
   };
-  return new PagedScanner({ fetch, close }, spec);
+  return new PagedScanner(
+    { fetch, close, peekAll: (limit) => source.peekAll?.(limit) ?? null },
+    spec,
+  );
 }
 
 /** The rest of a scan, so that a new scanner can continue it with no cell missing or repeated. */

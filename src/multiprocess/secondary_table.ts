@@ -2,7 +2,7 @@
  * The reads that a secondary answers. They are short, because a secondary ends with the holder's
  * next flush, and only the holder can keep the files of a long read.
  */
-import type { ScanRequest } from '../base/calls/index.ts';
+import type { Peeked, ScanRequest } from '../base/calls/index.ts';
 import type { ReadSpec, Result, SteadyReads } from '../base/model/index.ts';
 import { Caller, ReadPointReads, checkUserTable } from '../core/engine/index.ts';
 import type { Secondary } from '../core/engine/index.ts';
@@ -42,9 +42,7 @@ export class SecondaryTable implements LocalTable {
   }
 
   #get(row: Uint8Array, spec: ReadSpec): Result | null | Promise<Result | null> {
-    const { reads } = this.#engine;
-    const table = reads.table(this.#name, spec);
-    return reads.getIn(table, table.regionOf(row), row, spec);
+    return this.#engine.reads.getPresent(this.#name, row, spec);
   }
 
   getMany(rows: readonly Uint8Array[], spec: ReadSpec): Promise<(Result | null)[]> {
@@ -71,6 +69,14 @@ export class SecondaryTable implements LocalTable {
     } finally {
       scanner.close();
     }
+  }
+
+  peek(request: ScanRequest, limit: number): Peeked | null {
+    const most = Math.min(limit, request.spec.limit);
+    if (most >= ROWS_LIMIT) return null;
+    const all = new Caller({ engine: this.#engine }, 0).peek(this.#name, request, most);
+    if (all !== null) this.#account.earn(all.results.length);
+    return all;
   }
 
   async withSteadyReads<T>(read: (reads: SteadyReads) => T | Promise<T>): Promise<T> {

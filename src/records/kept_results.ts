@@ -3,7 +3,7 @@ import { firstKeyOnlyFilter, keyOnlyFilter } from '../base/filter/index.ts';
 import { withOption } from '../base/model/argument_copy.ts';
 import { normalizeScan } from '../base/model/index.ts';
 import type { PortableTable, Result, ScanOptions, Scanner } from '../base/model/index.ts';
-import { PagedScanner } from '../base/calls/scanner.ts';
+import { PagedScanner, type Peeked } from '../base/calls/scanner.ts';
 import { RecordOperations } from '../base/calls/record_operations.ts';
 import { allOf, rowFilterOf } from './value_filters.ts';
 
@@ -14,6 +14,7 @@ export function scanKept(
   table: Pick<PortableTable, 'scan'>,
   options: ScanOptions,
   keeps: Keeps,
+  mayThrow: boolean = true,
 ): Scanner {
   if (keeps === null) return table.scan(options);
   const spec = normalizeScan(options);
@@ -28,7 +29,16 @@ export function scanKept(
     if (left === 0) close();
     return kept;
   };
-  return new PagedScanner({ fetch, close }, spec);
+  const peekAll = (limit: number): Peeked | null => {
+    const wanted = Math.min(limit, left);
+    const all = scanner instanceof PagedScanner ? scanner.peekAll(wanted) : null;
+    if (all === null) return null;
+    const results = all.results.filter(keeps);
+    const isWhole = results.length === all.results.length || all.results.length < wanted;
+    return isWhole ? { results, pause: all.pause } : null;
+  };
+  // A test of documents may throw.
+  return new PagedScanner(mayThrow ? { fetch, close } : { fetch, close, peekAll }, spec);
 }
 
 /** Returns the number of results that `scanKept` would return. */

@@ -50,7 +50,7 @@ export const partOf = (field: Field, key: string | null = null): FieldPart => ({
   column: key === null ? field.column : `${field.column}:${key}`,
 });
 
-/** A program may build its `select` from a request, so only this many codecs are kept. */
+/** A program may build its `select` from a request, so only this many codecs and lists are kept. */
 const SELECTIONS_MAX = 64;
 
 /** Methods throw IllegalArgumentException for an argument. */
@@ -76,6 +76,7 @@ export class RecordSchema {
   readonly #prefix: string;
   readonly #order: KeyOrder;
   readonly #selections = new Map<string, RowCodec>();
+  readonly #columnLists = new Map<string, readonly string[]>();
 
   /**
    * With `family`, the properties are its qualifiers. Otherwise they are `family:qualifier`. `always`
@@ -128,6 +129,13 @@ export class RecordSchema {
     );
     known.set(key, codec);
     return codec;
+  }
+
+  /** Returns an equal list from `prepareColumns`. */
+  prepared(columns: readonly string[]): readonly string[] {
+    const known = this.#columnLists;
+    if (known.size === SELECTIONS_MAX) known.clear();
+    return known.getOrInsertComputed(JSON.stringify(columns), () => prepareColumns(columns));
   }
 
   /** Returns the field of this name, or the key of a map for `map:key`; null for any other name. */

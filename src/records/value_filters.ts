@@ -8,6 +8,7 @@ import {
   singleColumnValueFilter,
 } from '../base/filter/index.ts';
 import { isBytes, isPlainObject } from '../io/index.ts';
+import { asOwn, withOption } from '../base/model/argument_copy.ts';
 import { IllegalArgumentException, splitColumn } from '../base/model/index.ts';
 import type {
   ByteRanges,
@@ -76,7 +77,7 @@ export const allOf = (filters: readonly FilterSpec[]): FilterSpec =>
 /** Returns the options with these filters before their own. */
 export function withFilters(options: ScanOptions, filters: readonly FilterSpec[]): ScanOptions {
   if (filters.length === 0) return options;
-  if (options.filter === undefined) return { ...options, filter: allOf(filters) };
+  if (options.filter === undefined) return withOption(options, 'filter', asOwn(allOf(filters)));
   const own = rowFilterOf(options.filter);
   if (own !== null) return { ...options, filter: allOf([...filters, own]) };
   // A filter that skips cells would hide the tested ones.

@@ -38,6 +38,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'state',
     'watch',
     'commit',
+    'pages',
     'read',
     'write',
     'install',

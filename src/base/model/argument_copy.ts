@@ -12,12 +12,18 @@ const NO_MEMBERS = Object.freeze(Object.create(null) as object);
 /** Getters may make new instances without end, so each instance counts as this many levels. */
 const INSTANCE_DEPTH = 100;
 
+const OWN = new WeakSet<object>();
+
+/** Returns a value that Cellar has made itself and never changes. From now on it is not copied. */
+export const asOwn = <T extends object>(value: T): T => (OWN.add(value), value);
+
 /**
  * Returns a deep copy of the bytes, dates, arrays and objects in an argument, so that the caller may
  * reuse them. Custom filters have state and are kept as they are, as are maps and other built-ins.
  */
 export function copyArgument<T>(value: T): T {
-  return typeof value === 'object' ? (copyValue(value, new Map(), 0) as T) : value;
+  if (typeof value !== 'object' || value === null || OWN.has(value)) return value;
+  return copyValue(value, new Map(), 0) as T;
 }
 
 /** Returns a copy of the options that has the member `name`: their own, or else `value`. */

@@ -4,7 +4,12 @@
  */
 import { joinHalves, u64 } from '../../base/cell/index.ts';
 import type { ReadRequest, ScanRequest, WriteRequest } from '../../base/calls/index.ts';
-import { MAX_RESULT_SIZE_DEFAULT, READ_DEFAULT, STORE_LIMIT_NONE } from '../../base/model/index.ts';
+import {
+  MAX_RESULT_SIZE_DEFAULT,
+  READ_DEFAULT,
+  STORE_LIMIT_NONE,
+  withOnlyValues,
+} from '../../base/model/index.ts';
 import type { Nonce, ReadSpec, TimeRange, TimeRangeSpec } from '../../base/model/index.ts';
 import type { CallerCondition } from '../../base/mutation/index.ts';
 import { toColumnText } from '../../protocol/cellar/index.ts';
@@ -25,7 +30,8 @@ const SCALAR_OPTIONS = [
 /** Returns the options of a read. Throws as `toFilterSpec` does. */
 export function readOptions({ spec, asOf }: ReadRequest): Members | undefined {
   if (spec === READ_DEFAULT) return undefined;
-  const options: Members = {};
+  // Only a call within the holder's own process keeps it.
+  const options: Members = spec.onlyValues === true ? withOnlyValues({}) : {};
   if (spec.families !== null) {
     options['columns'] = spec.families.flatMap<unknown>(
       ({ family, qualifiers }) => qualifiers?.map((qualifier) => [family, qualifier]) ?? [family],

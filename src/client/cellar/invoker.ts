@@ -7,7 +7,7 @@ import type { Limits } from '../options.ts';
 import type { Operation, Session } from '../rpc/session.ts';
 import { NOTICE_LIMITS, describeCall, noticeOf } from './link.ts';
 import type { Call, HeldStore, HeldWrites, Link, SharedFolder } from './link.ts';
-import type { LocalRead } from './local_reads.ts';
+import type { LocalRead, LocalTable } from './local_reads.ts';
 import { isBucketUrl } from '../../io/index.ts';
 
 export class Invoker {
@@ -57,6 +57,12 @@ export class Invoker {
     return this.#link.direct;
   }
 
+  /** As `heldFor`, for a read. */
+  heldForRead(): HeldStore | null {
+    const mayBegin = this.isDirect && this.#link.heldWrites === null && !this.session.isClosing;
+    return mayBegin ? this.#link.direct : null;
+  }
+
   /** Whether a write needs a nonce: it is repeated if its response is lost. */
   get repeatsWrites(): boolean {
     return this.session.settings.retryWrites && !this.isDirect;
@@ -88,6 +94,13 @@ export class Invoker {
     if (localReads === null || folder!.local !== null || delayed.length > 0) return ask(this);
     const askAs = (isPart: boolean): Promise<T> => ask(isPart ? this.withinOperation() : this);
     return localReads.run(table, rows, read, askAs);
+  }
+
+  /** As `LocalReads#peek`. */
+  peekLocally<T>(table: string, read: (local: LocalTable) => T | null): T | null {
+    const { localReads, folder, delayed } = this.#link;
+    if (localReads === null || folder!.local !== null || delayed.length > 0) return null;
+    return localReads.peek(table, read);
   }
 
   /** Calls a method at most once. Throws OutcomeUnknownException if its response is lost. */

@@ -8,7 +8,7 @@
  *    when a later call could change its result, ahead of that call.
  */
 import { mapKeyOf } from '../../base/cell/index.ts';
-import type { HolderPort, ScanRequest, TransactRequest } from '../../base/calls/index.ts';
+import type { HolderPort, Peeked, ScanRequest, TransactRequest } from '../../base/calls/index.ts';
 import type { ReadSpec, Result, SteadyReads, TransactResult } from '../../base/model/index.ts';
 import { paced } from '../../io/index.ts';
 import type { Limits } from '../options.ts';
@@ -20,6 +20,8 @@ export interface LocalTable {
   getMany(rows: readonly Uint8Array[], spec: ReadSpec): Promise<(Result | null)[]>;
   /** Returns all results of a short scan. */
   scan(request: ScanRequest): Promise<Result[]>;
+  /** As `PageSource#peekAll`. */
+  peek(request: ScanRequest, limit: number): Peeked | null;
   /** Runs a short read through an index. */
   withSteadyReads<T>(read: (reads: SteadyReads) => T | Promise<T>): T | Promise<T>;
 }
@@ -128,6 +130,17 @@ export class LocalReads {
       return session.run('read', NO_LIMITS, () => this.#finish(table, result, ask));
     this.count++;
     return paced(session.env.timers, Promise.resolve(result));
+  }
+
+  /** Returns the result of a read of a range, if this process has it at once; else null. */
+  peek<T>(table: string, read: (local: LocalTable) => T | null): T | null {
+    this.begun++;
+    if (this.#session.isClosing || this.#followsCall(table, null)) return null;
+    const result = this.#source.read(table, read, false);
+    if (result instanceof Promise) result.catch(() => undefined);
+    if (result === NOT_LOCAL || result === null || result instanceof Promise) return null;
+    this.count++;
+    return result;
   }
 
   /** Whether a write has no response yet, so that a local snapshot may miss it. */

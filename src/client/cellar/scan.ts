@@ -1,6 +1,6 @@
 /** A scan on a Cellar server. If its socket is lost, it goes on at the same read point. */
 import { compareBytes } from '../../base/cell/index.ts';
-import type { PageSource, ScanRequest } from '../../base/calls/index.ts';
+import type { PageSource, Peeked, ScanRequest } from '../../base/calls/index.ts';
 import type { FilterSpec, Result, Scanner } from '../../base/model/index.ts';
 import type { ScanPage } from '../../protocol/cellar/index.ts';
 import { hasFilterOfType, toScanFilter } from '../portable_filter.ts';
@@ -36,6 +36,15 @@ class ServerScan implements PageSource {
     this.#request = request;
     this.#position = new ScanPosition(request.spec);
     this.#startsOver = filter !== null && hasFilterOfType(filter, WITH_STATE);
+  }
+
+  peekAll(limit: number): Peeked | null {
+    const request = this.#request;
+    if (request.spec.onlyValues !== true) return null;
+    const held = this.#invoker.heldForRead();
+    if (held !== null) return held.peek(this.#table, request, limit);
+    if (!isPlainRead(request.spec)) return null;
+    return this.#invoker.peekLocally(this.#table, (table) => table.peek(request, limit));
   }
 
   async fetch(): Promise<Result[] | null> {

@@ -4,7 +4,7 @@ import type { BatchRequest, ExplainRequest, ReadRequest } from '../../base/calls
 import type { RegionRequest, ScanRequest, TableBackend } from '../../base/calls/index.ts';
 import type { HeldWrite, WriteRequest } from '../../base/calls/index.ts';
 import type { FoldSpec, GroupLists } from '../../base/model/fold_spec.ts';
-import { forExistence, type GroupTransaction } from '../../base/model/index.ts';
+import { forExistence, preparedSpecOf, type GroupTransaction } from '../../base/model/index.ts';
 import type { Bytes, CheckAndMutateResult, FillStep } from '../../base/model/index.ts';
 import type { Operation, OperationOutcome, PortableRegion } from '../../base/model/index.ts';
 import type { ReadExplanation, RefreshPosition, RefreshStep } from '../../base/model/index.ts';
@@ -57,6 +57,24 @@ export class CellarTable implements TableBackend {
 
   get(row: Uint8Array, request: ReadRequest): Promise<Result | null> {
     return this.#read('get', [row], request, (local) => local.get(row, request.spec));
+  }
+
+  tryGet<T>(
+    row: Bytes,
+    columns: readonly string[],
+    decode: (found: Result | null) => T,
+  ): Promise<T> | null {
+    const spec = preparedSpecOf(columns);
+    const held = spec === undefined ? null : this.#invoker.heldForRead();
+    if (held === null) return null;
+    const key = ownRow(row);
+    return held.write(
+      this.name,
+      'get',
+      (backend) =>
+        backend.tryGet!(key, columns, decode) ??
+        backend.get(key, { spec: spec!, asOf: undefined }).then(decode),
+    );
   }
 
   getMany(rows: Uint8Array[], request: ReadRequest): Promise<(Result | null)[]> {

@@ -7,6 +7,7 @@ import {
   IllegalArgumentException,
   checkOptionNames,
   normalizeScan,
+  withOnlyValues,
 } from '../../base/model/index.ts';
 import type { AsOf, GroupTransaction, IndexEntries } from '../../base/model/index.ts';
 import type { Result, ScanOptions, ScanSpec } from '../../base/model/index.ts';
@@ -28,7 +29,13 @@ import { requireOperations, type OwnTable, type RowUses } from '../../base/calls
 import { VALUE_BOUNDS } from '../key_range.ts';
 import { encodeLookup, rangeOf, typedRangeOf } from './index_range.ts';
 import type { GivenRange, IndexRange } from './index_range.ts';
-import { IndexWalk, checkedRecords, steadyReadsOf, type RecordRead } from './index_walk.ts';
+import {
+  IndexWalk,
+  checkedRecords,
+  entryReadOf,
+  steadyReadsOf,
+  type RecordRead,
+} from './index_walk.ts';
 import type { KnownIndexes } from './known_indexes.ts';
 
 const GET_NAMES: ReadonlySet<string> = new Set(['where', 'select', 'asOf']);
@@ -87,7 +94,7 @@ export class IndexView {
       return this.#read(asOf, (reads, entries) => {
         if (entries.index.isUnique) {
           const rows = lookups.map((cells) => entries.startOf(cells));
-          const found = reads.getMany(rows, entries.read);
+          const found = reads.getMany(rows, entryReadOf(entries.read, plan));
           return andThen(
             andThen(found, (all) => checkedRecords(reads, entries, all, plan)),
             first,
@@ -180,14 +187,22 @@ export class IndexView {
     // The records of an index lie anywhere in its table, so each read is one of the whole table.
     this.#uses()?.scan({ asOf: given?.asOf ?? 'now' });
     if (given === undefined && selected === undefined)
-      return { plan: this.#reads.plan(undefined), asOf: undefined };
+      return { plan: this.#lean(this.#reads.plan(undefined)), asOf: undefined };
     checkOptionNames(given ?? {}, names, 'a read through an index');
     const { where, select = selected, asOf } = given ?? {};
     const isWhole = where === undefined && select === undefined;
     const plan = this.#reads.plan(isWhole ? undefined : { where, select });
     const entries = this.#known.entriesOf(this.#name);
-    const options = select === undefined ? plan.options : withIndexed(plan.options, entries);
-    return { plan: { ...plan, options }, asOf: asOf === 'now' ? undefined : copyArgument(asOf) };
+    const options =
+      select === undefined ? plan.options : withIndexed(plan.options, entries, this.#schema);
+    return {
+      plan: this.#lean({ ...plan, options }),
+      asOf: asOf === 'now' ? undefined : copyArgument(asOf),
+    };
+  }
+
+  #lean(plan: ReadPlan): ReadPlan {
+    return 'check' in this.#source ? plan : { ...plan, options: withOnlyValues(plan.options) };
   }
 
   #query(
@@ -217,9 +232,16 @@ async function firstOfAny(
 }
 
 /** Returns the options of a read of some columns, with those that the check of an entry needs. */
-const withIndexed = (options: ScanOptions, entries: IndexEntries): ScanOptions => ({
+const withIndexed = (
+  options: ScanOptions,
+  entries: IndexEntries,
+  schema: RecordSchema,
+): ScanOptions => ({
   ...options,
-  columns: [...options.columns!, ...entries.columns.map(({ name }) => name)],
+  columns: schema.prepared([
+    ...(options.columns as string[]),
+    ...entries.columns.map(({ name }) => name),
+  ]),
 });
 
 /**
@@ -257,8 +279,12 @@ function readSteadily<T>(
 }
 
 /** Returns the read that folds the records of a range in this process. */
-function foldingWalk(table: string, { plan, range }: IndexQuery, spec: FoldSpec): Read<GroupLists> {
-  const scan = normalizeScan(range.scan);
+function foldingWalk(
+  table: string,
+  { plan, range }: IndexQuery,
+  spec: FoldSpec,
+  scan: ScanSpec = normalizeScan(range.scan),
+): Read<GroupLists> {
   return async (reads, entries) => {
     const walk = new IndexWalk(reads, entries, scan, range.bounded, plan);
     const fold = new Fold(table, spec);
@@ -277,8 +303,9 @@ export function foldIndex(
   spec: FoldSpec,
 ): Promise<GroupLists> {
   const { plan, range, asOf } = query;
-  const { from, to, limit, signal } = normalizeScan(range.scan);
-  const walking = foldingWalk(known.table, query, spec);
+  const scan = normalizeScan(range.scan);
+  const { from, to, limit, signal } = scan;
+  const walking = foldingWalk(known.table, query, spec, scan);
   const isInStore = limit === Infinity && canFold(table, plan.decoder);
   return known.use(name, (entries) => {
     const walk = (reads: SteadyReads): GroupLists | Promise<GroupLists> => walking(reads, entries);

@@ -1,7 +1,7 @@
 /** Reads records through the entries of an index, and checks each entry against its record. */
 import { ROW_LENGTH_MAX, afterPrefix, compareBytes } from '../../base/cell/index.ts';
 import { StoreException, andThen } from '../../io/index.ts';
-import { justAfter } from '../../base/model/index.ts';
+import { ONLY_VALUES, justAfter, withOnlyValues } from '../../base/model/index.ts';
 import type { IndexEntries, PortableTable, Result, ScanSpec } from '../../base/model/index.ts';
 import type { SteadyReads } from '../../base/model/index.ts';
 import type { EntryBounds } from '../../base/model/saved_types/indexes/entry_test.ts';
@@ -23,6 +23,10 @@ const FIRST_STEP_ROWS = 8;
 /** Entries are shorter than the longest row, so the cut does not change which ones lie in a range. */
 const asBound = (place: Uint8Array): Uint8Array =>
   place.length > ROW_LENGTH_MAX ? place.subarray(0, ROW_LENGTH_MAX) : place;
+
+/** Returns the options that read the entries of these records. */
+export const entryReadOf = <T extends object>(options: T, plan: RecordRead): T =>
+  ONLY_VALUES in plan.options ? withOnlyValues(options) : options;
 
 /** Returns reads as of a TSO or a time. Without `asOf`, each read has its own read point. */
 export function steadyReadsOf(
@@ -169,20 +173,19 @@ export class IndexWalk {
   #scan(limit: number, needsCompleteIndex: boolean): Promise<Result[]> {
     const { columns } = this.#entries.read;
     const [from, to] = [asBound(this.#from), asBound(this.#to)];
-    return this.#reads.scan(
-      this.#isReversed
-        ? {
-            columns,
-            limit,
-            needsCompleteIndex,
-            reversed: true,
-            start: to,
-            startInclusive: false,
-            stop: from,
-            stopInclusive: true,
-          }
-        : { columns, limit, needsCompleteIndex, start: from, stop: to },
-    );
+    const range = this.#isReversed
+      ? {
+          columns,
+          limit,
+          needsCompleteIndex,
+          reversed: true,
+          start: to,
+          startInclusive: false,
+          stop: from,
+          stopInclusive: true,
+        }
+      : { columns, limit, needsCompleteIndex, start: from, stop: to };
+    return this.#reads.scan(entryReadOf(range, this.#plan));
   }
 
   async #nextFromRecords(places: RecordPlaces, limit: number): Promise<Result[]> {

@@ -42,6 +42,9 @@ export class DirectSession implements HeldStore {
       return backend.run(method, () => write(backend));
     });
 
+  readonly peek: HeldStore['peek'] = (table, request, limit) =>
+    this.#ended.signal.aborted ? null : this.#session.caller.peek(table, request, limit);
+
   /** Begins a call, for which `close` waits. */
   #count<T>(begin: () => T | Promise<T>): Promise<T> {
     let result: T | Promise<T>;

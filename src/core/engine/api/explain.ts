@@ -27,7 +27,7 @@ import { COUNT_STEP } from '../read/count.ts';
 import type { ScanTally } from '../read/reads.ts';
 import type { RegionServer } from '../region_server.ts';
 import { openPointReader, pointStoreOf } from '../read/point_readers.ts';
-import { RegionWalk } from '../read/region_walk.ts';
+import { RegionWalk } from '../state/region_walk.ts';
 
 /** The counters of one region's read. */
 class RegionCounters implements ScanTally {

@@ -1,5 +1,6 @@
 /**
- * Finds the rows that a flush or compaction has changed, for the watches of their table.
+ * Finds the rows that a flush or compaction has changed, for the watches of their table. If it can have
+ * changed none, the store keeps its pages.
  *
  * As in HBase, a rewrite may drop a surplus version that an expiry or a version delete has uncovered,
  * or purge a marker that hides a put in memory. No write names such a row, but the rewrite's history
@@ -40,7 +41,12 @@ export function reportDrops(
 ): void {
   const store = table.liveStore(region, family.id);
   const suspects = store === null ? 'all' : findSuspects(store, inputs, output);
-  if (output.cellsRead === (output.file?.cellCount ?? 0)) return;
+  const suspectsNow = (): Suspects =>
+    (output.outlook?.expiryMs ?? 0) < reads.clock.followedMs() ? 'all' : suspects;
+  const hasDropped = output.cellsRead !== (output.file?.cellCount ?? 0);
+  if (store !== null && (!hasDropped || suspectsNow() === 'none'))
+    reads.pages.keep(store, [...inputs, writtenOf(store, output)]);
+  if (!hasDropped) return;
   const watched = watches.of(table.name);
   if (watched === undefined || family.settings.index !== undefined) return;
   const history = store?.history.find(
@@ -54,7 +60,7 @@ export function reportDrops(
   };
   watched.rewrote({
     file: history.file,
-    suspects: () => ((output.outlook?.expiryMs ?? 0) < reads.clock.followedMs() ? 'all' : suspects),
+    suspects: suspectsNow,
     hasHistory: () => past.floors.of(table.id) < tso,
     async hasChanged(row) {
       // The TSO's own time will not do: an automatic rewrite may commit at an earlier one.
@@ -76,7 +82,7 @@ export function reportDrops(
 function findSuspects(store: Store, inputs: readonly Layer[], output: RewriteOutput): Suspects {
   const { settings, memstores, files } = store;
   const { rule, purged } = output;
-  const written = files.find(({ info }) => info.path === output.file?.path);
+  const written = writtenOf(store, output);
   const inside = boundsOf(inputs);
   if (written !== undefined) BOUNDS.set(written, inside);
   const [oldestMs, markerMs] = boundsOf([...memstores, ...files.filter((one) => one !== written)]);
@@ -86,6 +92,9 @@ function findSuspects(store: Store, inputs: readonly Layer[], output: RewriteOut
   if (!isPlain || markerMs >= inside[0]) return 'all';
   return rule.kind === 'major' && purged!.timestampMs >= oldestMs ? 'markers' : 'none';
 }
+
+const writtenOf = ({ files }: Store, output: RewriteOutput): StoreFile | undefined =>
+  files.find(({ info }) => info.path === output.file?.path);
 
 function boundsOf(layers: readonly Layer[]): Bounds {
   let [oldestMs, markerMs] = [Infinity, -1];

@@ -138,8 +138,9 @@ export class ReplicaTables {
   }
 
   #count(table: TableState, step: 1 | -1): void {
-    for (const { memstore } of storesOf(table)) {
+    for (const { memstore, pages } of storesOf(table)) {
       const users = (this.#memstores.get(memstore) ?? 0) + step;
+      if (users === 0) pages?.close();
       if (users === 0) this.#memstores.delete(memstore);
       else this.#memstores.set(memstore, users);
     }
@@ -178,6 +179,7 @@ function inheritStore(loaded: Store, old: Store, isAltered: boolean): Store {
   const hasSameFiles =
     allFiles.length === oldFiles.size && allFiles.every(({ info }) => oldFiles.has(info.id));
   if (hasSameFiles && !isFlushed && !isAltered) return old;
+  old.pages?.close();
   const kept = (file: StoreFile): StoreFile => oldFiles.get(file.info.id) ?? file;
   return loaded.with({
     memstore: isFlushed ? loaded.memstore : old.memstore,

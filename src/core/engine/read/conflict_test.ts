@@ -28,7 +28,7 @@ import { rowSetOf } from '../state/row_set.ts';
 import type { RowRange, ScannedRange, TableRows } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
 import type { Reads } from './reads.ts';
-import { RegionWalk } from './region_walk.ts';
+import { RegionWalk } from '../state/region_walk.ts';
 
 /** Cells that are examined in one iteration of the event loop: a few milliseconds. */
 const CELLS_PER_YIELD = 20_000;

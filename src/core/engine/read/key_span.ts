@@ -6,6 +6,7 @@
 import { NO_BYTES, NO_WORDS, wordsOf } from '../../../base/cell/index.ts';
 import { spanAt, spanLength, type PlainRow } from '../../../base/codec/index.ts';
 import type { Result } from '../../../base/model/index.ts';
+import { keyLengthOf, startOf, type PageBytes } from '../../../base/model/page_row.ts';
 
 /** 64 KiB, which rule most other keys out for up to 200,000 entries. */
 const HASH_BITS = 19;
@@ -21,6 +22,13 @@ export class KeySpan {
   addPlain({ words, entryAt, spans, cells }: PlainRow): void {
     for (let i = 1; i <= cells; i++)
       this.addValue(words, entryAt + spanAt(spans[i]!), spanLength(spans[i]!));
+  }
+
+  addPaged({ words }: PageBytes, offsets: Uint16Array, count: number): void {
+    for (let i = 0; i < count; i++) {
+      const start = startOf(words, offsets[i]!, 0);
+      this.addValue(words, offsets[i]! + start, startOf(words, offsets[i]!, 1) - start);
+    }
   }
 
   addResult(entry: Result): void {
@@ -63,6 +71,10 @@ export class KeyProbe {
 
   addPlain({ words, entryAt, spans }: PlainRow): void {
     this.#add(words, entryAt + spanAt(spans[0]!), spanLength(spans[0]!));
+  }
+
+  addPaged({ words }: PageBytes, offsets: Uint16Array, count: number): void {
+    for (let i = 0; i < count; i++) this.#add(words, offsets[i]!, keyLengthOf(words, offsets[i]!));
   }
 
   addResult({ row }: Result): void {

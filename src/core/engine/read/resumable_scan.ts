@@ -16,7 +16,7 @@ import type {
 } from '../../../storage/region/index.ts';
 import type { ReadableRegion, ReadableTable } from '../state/past_tables.ts';
 import type { OpenScans, ReleasableScan } from './open_scans.ts';
-import { RegionWalk } from './region_walk.ts';
+import { RegionWalk } from '../state/region_walk.ts';
 
 interface ScanOpener {
   readonly table: ReadableTable;

@@ -13,7 +13,7 @@ import type { CallerMutation, RegionBounds, Replacement } from '../../../base/mu
 import { IoException, andThen, isDamage } from '../../../io/index.ts';
 import { physicalMsOf } from '../../../storage/tso/index.ts';
 import type { Secondary } from '../open/secondary.ts';
-import { cutToRegion } from '../read/region_walk.ts';
+import { cutToRegion } from '../state/region_walk.ts';
 import { drive } from '../read/steps.ts';
 import { RowSet } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';

@@ -33,6 +33,10 @@ export class RowTable {
     this.#blocks = blocks;
   }
 
+  get count(): number {
+    return this.#count;
+  }
+
   get bytes(): number {
     return this.#slots.length * 4 + this.#overflowBytes;
   }

@@ -38,6 +38,7 @@ export { RowScanner } from './rows/row_scanner.ts';
 export type { CellScanOptions, RowSearch } from './rows/row_scanner.ts';
 export { openStores, selectFamily } from './selection.ts';
 export type { ReadMoment, ReadableStore } from './selection.ts';
+export { EXPIRING_MARKERS, cellExpiryMs } from './time_checks.ts';
 export { PointReader } from './point_reader.ts';
 export { PAUSED, type PointState } from './point_store.ts';
 export type { PointStoreDependencies } from './point_store.ts';

@@ -39,7 +39,12 @@ import {
 } from './explain_cells.ts';
 import type { CellTally } from './explain_cells.ts';
 import { NewVersionTracker } from './new_version_tracker.ts';
-import { compareToRange, isCellTtlExpired, oldestUnexpired } from './time_checks.ts';
+import {
+  EXPIRING_MARKERS,
+  compareToRange,
+  isCellTtlExpired,
+  oldestUnexpired,
+} from './time_checks.ts';
 
 /** What `match` decides. */
 export const MATCH_INCLUDE = 0;
@@ -210,6 +215,7 @@ export class StoreMatcher {
     if (!this.#raw) {
       if (type !== TYPE_PUT) {
         this.metMarker = true;
+        if (cell.tagsLength > 0) EXPIRING_MARKERS.isMet = true;
         return this.#remember(cell, type, high, low);
       }
       if (this.#newVersions !== null) {

@@ -14,6 +14,12 @@ interface OldestUnexpired {
 
 const NEVER: OldestUnexpired = { high: -1, low: 0 };
 
+/**
+ * A marker with a TTL of its own, which only a loaded file can have, uncovers puts when it expires, and
+ * no result shows it. The matcher sets this flag at each, so that its row is not kept in a page.
+ */
+export const EXPIRING_MARKERS: { isMet: boolean } = { isMet: false };
+
 /** A raw scan ignores the TTL, but not the expiry horizon: its copy would have the cells back. */
 export function oldestUnexpired(
   { ttlSeconds, expiredBeforeMs = 0 }: Pick<FamilySettings, 'ttlSeconds' | 'expiredBeforeMs'>,

@@ -24,6 +24,7 @@ import { SPAN_SIZE, spanAt, spanLength } from '../../../codec/index.ts';
 import { familyOfName } from '../attribute.ts';
 import { sizeOfType } from '../values.ts';
 import { DuplicateValueException, IllegalArgumentException } from '../../errors.ts';
+import { ABSENT, END_MASK, PageRow, endOf, startOf } from '../../page_row.ts';
 import { prepareColumns } from '../../read_spec.ts';
 import type { Result } from '../../result.ts';
 import { endOfAbsent, mayHaveSentinel, withSentinels } from './absent_values.ts';
@@ -190,18 +191,29 @@ export class IndexEntries {
 
   /**
    * Fast path: encodes the indexed values into `#scratch`, and returns their length. Returns -1 if
-   * the result has no shape, or a value is missing or does not fit.
+   * the result has packed cells, or a value is missing or does not fit.
    */
   #encodeInPlace(record: Result): number {
-    const { shape, valuesIn, heldWords, heldFrom } = record;
-    if (shape === null) return -1;
+    const { shape, valuesIn, valuesWords, valuesFrom } = record;
+    const layout = record instanceof PageRow ? record.page.layout : null;
+    if (shape === null && layout === null) return -1;
     const scratch = (this.#scratch ??= Buffer.alloc(SCRATCH_SIZE));
     let end = 0;
     for (const column of this.columns) {
-      const cell = shape.indexOfName(column.name, 0);
+      const cell = layout?.find(column.name) ?? shape!.indexOfName(column.name, 0);
       if (cell < 0) return -1;
-      const span = heldWords.getInt32(heldFrom + SPAN_SIZE * (1 + cell), true);
-      const [at, length] = [record.entryAt + spanAt(span), spanLength(span)];
+      let at: number, length: number;
+      if (layout === null) {
+        const span = record.heldWords.getInt32(record.heldFrom + SPAN_SIZE * (1 + cell), true);
+        [at, length] = [record.entryAt + spanAt(span), spanLength(span)];
+      } else {
+        const [start, last] = [
+          startOf(valuesWords, valuesFrom, cell),
+          endOf(valuesWords, valuesFrom, cell),
+        ];
+        if (last >= ABSENT) return -1;
+        [at, length] = [valuesFrom + start, (last & END_MASK) - start];
+      }
       if (length !== (column.size ?? length) || end + 2 * length >= SCRATCH_SIZE) return -1;
       end = writeValue(scratch, end, column, valuesIn, at, at + length);
     }

@@ -5,7 +5,7 @@
 import { compareBytes, lesserEnd, endsBy } from '../../../base/cell/index.ts';
 import type { ScanSpec } from '../../../base/model/index.ts';
 import { regionIndexOf } from '../../../storage/region/index.ts';
-import type { ReadableRegion } from '../state/past_tables.ts';
+import type { ReadableRegion } from './past_tables.ts';
 
 /** The next region and the remaining key range, which is not yet clipped to the region. */
 interface WalkStep<R = ReadableRegion> {
