@@ -37,6 +37,20 @@ export const MUTANTS = [
     to: '!this.#isOn',
   },
   {
+    promise: 'gives what the scanner would',
+    name: 'a scan of a page skips its patches',
+    file: 'src/core/engine/pages/page_scan.ts',
+    from: 'if (page.marked === null) break;',
+    to: 'break;',
+  },
+  {
+    promise: 'gives what the scanner would',
+    name: 'a page ignores the expiry of its cells',
+    file: 'src/core/engine/pages/page.ts',
+    from: 'this.untilMs = Math.min(this.untilMs, untilMs);',
+    to: '',
+  },
+  {
     promise: 'TSOs only grow',
     name: 'a TSO outside a synced WAL is not reserved',
     file: 'src/core/engine/write/row_writer.ts',

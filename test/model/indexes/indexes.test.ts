@@ -1,5 +1,6 @@
 /** A quick round of generated programs. `npm run suite -- indexes` adds a process to kill. */
 import { afterAll, beforeAll, describe, test } from 'vitest';
+import { expectPagesIfChecked } from '../../support/page_hits.ts';
 import { seeds } from '../../support/rounds.ts';
 import { useClock } from '../programs/clock.ts';
 import { localHolder } from '../programs/holder.ts';
@@ -8,6 +9,7 @@ import * as library from './library.ts';
 import { IndexRunner } from './runner.ts';
 
 describe.each(WAYS)('on %s', (way) => {
+  expectPagesIfChecked();
   const runner = new IndexRunner(way, library, localHolder(library));
   beforeAll(() => useClock('frozen'));
   afterAll(async () => {

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, test } from 'vitest';
 import * as cellar from '../../../src/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
+import { expectPagesIfChecked } from '../../support/page_hits.ts';
 import { seeds } from '../../support/rounds.ts';
 import { CLOCKS, useClock } from './clock.ts';
 import { generate } from './generate.ts';
@@ -13,6 +14,7 @@ import { WAYS, checkLocalReads } from './sites.ts';
 const library = { ...cellar, TestMachine };
 
 describe.each(WAYS)('on %s', (way) => {
+  expectPagesIfChecked();
   const runner = new Runner(way, library, localHolder(library));
   afterAll(() => runner.close().then(() => checkLocalReads(runner, 1)));
 

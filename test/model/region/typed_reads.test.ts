@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import { codecs, typedTable } from '../../../src/index.ts';
 import { seeded } from '../../../src/io/index.ts';
 import { TestMachine } from '../../../src/testing/test_machine.ts';
+import { expectPagesIfChecked } from '../../support/page_hits.ts';
 import { seeds } from '../../support/rounds.ts';
 
 const FIELDS = {
@@ -60,6 +61,7 @@ async function setUp(seed: number, { blockCacheBytes, ...family }: (typeof CASES
   const db = await machine.open('/db', { autoCompact: false, blockCacheBytes });
   await db.admin.createTable({ name: 't', families: [{ name: 'f', BLOCKSIZE: 1024, ...family }] });
   const table = typedTable(db.table('t'), FIELDS);
+  await table.saveTypes(db.admin);
   const model = new Model();
   const lifeMs = family.TTL === 'FOREVER' ? Infinity : FAMILY_TTL_MS;
   const anyRow = (): string => `row${random.int(ROWS)}`;
@@ -91,6 +93,8 @@ async function setUp(seed: number, { blockCacheBytes, ...family }: (typeof CASES
   };
   return { random, machine, db, table, model, anyRow, write };
 }
+
+expectPagesIfChecked();
 
 test.each(seeds(2).flatMap((seed) => CASES.map((one) => ({ seed, one }))))(
   'seed $seed: $one',

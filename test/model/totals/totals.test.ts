@@ -12,6 +12,7 @@ import { seeded, type SeededRandom } from '../../../src/io/index.ts';
 import { FoldPages } from '../../../src/server/cellar/fold_pages.ts';
 import { BACKENDS, dropAll, uniqueName } from '../../support/backends.ts';
 import { unpackIndexes } from '../../support/old_indexes.ts';
+import { expectPagesIfChecked } from '../../support/page_hits.ts';
 import { seeds } from '../../support/rounds.ts';
 import { DECLARATION, expectedOf, pick, randomKey, randomQuery, randomValues } from './model.ts';
 import type { Any, Query, Row } from './model.ts';
@@ -22,6 +23,7 @@ const QUERIES = 16;
 const PLANS = ['chosen', 'scan', 'lookups', 'mixed'] as const;
 
 afterEach(() => void vi.restoreAllMocks());
+expectPagesIfChecked();
 
 /** Lets the test choose an index's plan, makes the pages short, and loses some of a server's steps. */
 function steer(random: SeededRandom) {

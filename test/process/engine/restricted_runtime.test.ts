@@ -21,12 +21,15 @@ const PROGRAM = `
   await db.close();
   db = await open(process.argv[1]);
   const table = view(db);
+  // The last reads come from pages.
+  await table.saveTypes(db.admin);
+  for (let i = 0; i < 12; i++) await table.count();
   const scanned = (await table.scan().toArray()).map(({ values }) => values);
   const got = await Promise.all(numbers.map((n) => table.get(['k', n])));
   await db.close();
   let refusal = null;
   try { new Function(''); } catch (error) { refusal = error.name; }
-  console.log(JSON.stringify({ refusal, wasm: typeof WebAssembly, scanned, got }));
+  console.log(JSON.stringify({ hasPages: db.engine.reads.pages.budget.hits > ${ROWS}, refusal, wasm: typeof WebAssembly, scanned, got }));
 `;
 
 test('typed records are written and read through Snappy', async () => {
@@ -36,6 +39,7 @@ test('typed records are written and read through Snappy', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [...flags, '-e', PROGRAM, dir]);
   const records = Array.from({ length: ROWS }, (_, n) => ({ 'f:n': n, 'f:text': `text ${n}` }));
   expect(JSON.parse(stdout)).toEqual({
+    hasPages: true,
     refusal: 'EvalError',
     wasm: 'undefined',
     scanned: records,

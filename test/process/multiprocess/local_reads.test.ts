@@ -7,13 +7,14 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { codecs, declareTable, openShared } from '../../../src/index.ts';
+import { codecs, declareTable, openShared, required } from '../../../src/index.ts';
 import type { SharedOptions } from '../../../src/index.ts';
 import { LateSyncs } from '../../../src/core/engine/install/late_sync.ts';
 import { HeadWriter } from '../../../src/io/index.ts';
 import { Link } from '../../../src/client/cellar/link.ts';
 import { DeadRanges } from '../../../src/storage/region/dead/dead_ranges.ts';
 import { EAGER, openFiles } from '../../support/local_reads.ts';
+import { pageHits } from '../../support/page_hits.ts';
 import { PATIENT, kill, scratchFolder } from '../../support/processes.ts';
 
 const LIBRARY = path.resolve(import.meta.dirname, '../../../dist/bundle/library.cjs');
@@ -202,6 +203,24 @@ describe('local reads give the results of the holder', () => {
       await size(() => people.scan().toArray()),
       await size(() => people.getMany(keys)),
     ]).toEqual(Array(4).fill([600, false]));
+  });
+
+  test("a reader's pages follow the holder's writes and flushes", async () => {
+    const { holder, db, local } = await pair();
+    const spec = { name: 'people', fields: { n: required(codecs.int) } };
+    const [written, people] = [await declareTable(holder, spec), await declareTable(db, spec)];
+    const keys = Array.from({ length: 200 }, (_, i) => rowOf(i));
+    await written.batch(keys.map((put) => ({ put, values: { n: 0 } })));
+    for (const n of [1, 2, 3]) {
+      for (let i = 0; i < 25; i++) await people.getMany(keys);
+      const hits = pageHits();
+      await Promise.all([written.put(keys[n]!, { n }), written.delete(keys[10 + n]!)]);
+      const [found, isLocal] = await local(() => people.scan({ limit: 12 }).toArray());
+      expect([found[n].values, found.at(-1).row, isLocal]).toEqual([{ n }, keys[11 + n], true]);
+      expect(await local(() => people.get(keys[10 + n]!))).toEqual([null, true]);
+      expect(pageHits()).toBeGreaterThan(hits);
+      if (n === 2) await holder.admin.flush('people');
+    }
   });
 
   test('a reader that was blocked sees the writes of a successor that has no head', async () => {
