@@ -1,6 +1,6 @@
-/** Whether other machines can reach a folder, judged by the type of its file system. */
+/** Judges the disk of a folder by the type of its file system. */
 import { statfsSync, statSync } from 'node:fs';
-import { systemCode } from '../real/errors.ts';
+import { orNull, systemCode } from '../real/errors.ts';
 
 /**
  * `fuse`: a local block device behind FUSE (exFAT, NTFS), where each spelling of a name may have an
@@ -31,6 +31,18 @@ const GUEST_TYPES: ReadonlySet<number> = new Set([
   0x7c7c6673, // Parallels
 ]);
 const FUSE_TYPE = 0x65735546;
+const RESERVING_TYPES: ReadonlySet<number> = new Set([
+  0xef53, // ext4
+  0x58465342, // XFS
+  0x9123683e, // btrfs
+  0x01021994, // tmpfs
+  0x794c7630, // overlayfs, whose upper layer cannot be NFS
+]);
+
+/** Implements `FileSystem.reservesAtWrite`. */
+export const reservesAtWrite = (folder: string): boolean =>
+  process.platform === 'linux' &&
+  orNull(() => RESERVING_TYPES.has(statfsSync(folder).type >>> 0)) === true;
 
 /** Returns the kind of disk that holds `folder`, which is a real path. */
 export function diskKindOf(folder: string): DiskKind {

@@ -141,6 +141,10 @@ export class SimFs implements FileSystem, SimDisk {
     return this.#later('list', path, () => [...this.#folder('list', path).entries.keys()].sort());
   }
 
+  reservesAtWrite(): boolean {
+    return true;
+  }
+
   realPath(path: string): Promise<string> {
     return Promise.resolve(`${path.startsWith('/') ? '/' : ''}${partsOf(path).join('/')}`);
   }

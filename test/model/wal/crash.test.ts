@@ -8,12 +8,11 @@ import { ASYNC_WAL, FSYNC_WAL, SYNC_WAL } from '../../../src/base/mutation/index
 import { lineOf, machine, openLog, type Log } from '../../unit/storage/wal/harness.ts';
 import { seeds } from '../../support/rounds.ts';
 
-const OPTIONS = {
-  segmentBytes: 4096,
-  batchBytesMax: 3000,
-  asyncSyncMs: 5,
-  archiveDir: 'store/old',
-};
+/** With the larger scale, segments grow in steps, which `blockingSync` lets the writers take. */
+const WAYS = [
+  { scale: 1, blockingSync: false },
+  { scale: 100, blockingSync: true },
+];
 
 class Lives {
   readonly #random: SeededRandom;
@@ -26,7 +25,10 @@ class Lives {
   rolled = 0;
   reused = 0;
 
-  constructor(random: SeededRandom) {
+  readonly #way: (typeof WAYS)[number];
+
+  constructor(random: SeededRandom, way: (typeof WAYS)[number]) {
+    this.#way = way;
     this.#random = random;
   }
 
@@ -41,7 +43,7 @@ class Lives {
       else {
         const length = random.int(40) === 0 ? 2000 + random.int(6000) : random.int(200);
         const durability = [ASYNC_WAL, SYNC_WAL, FSYNC_WAL, FSYNC_WAL][random.int(4)]!;
-        const value = 'v'.repeat(length);
+        const value = 'v'.repeat(length * this.#way.scale);
         const tso = await this.#append(log, durability, value);
         if (random.int(3) > 0) await log.points.reached(tso);
       }
@@ -72,7 +74,10 @@ class Lives {
     last: number,
   ): Promise<{ env: SimEnv; sure: number; last: number }> {
     const random = this.#random;
-    const log = await env.drive(openLog(env, OPTIONS));
+    const { scale, blockingSync } = this.#way;
+    const sizes = { segmentBytes: 4096 * scale, batchBytesMax: 3000 * scale };
+    const options = { ...sizes, blockingSync, asyncSyncMs: 5, archiveDir: 'store/old' };
+    const log = await env.drive(openLog(env, options));
     this.#check(log, sure, last);
     const ended: Promise<void>[] = [];
     for (let i = 0; i < 6; i++) ended.push(this.#writer(log));
@@ -114,9 +119,9 @@ class Lives {
   }
 }
 
-describe('power cuts and kills', () => {
+describe.each(WAYS)('power cuts and kills, with blockingSync $blockingSync', (way) => {
   test.each(seeds(8).map((seed) => ({ seed })))('seed $seed', async ({ seed }) => {
-    const lives = new Lives(seeded(seed));
+    const lives = new Lives(seeded(seed), way);
     let state = { env: machine(seed), sure: 0, last: 0 };
     for (let life = 0; life < 25; life++)
       state = await lives.live(state.env, state.sure, state.last);

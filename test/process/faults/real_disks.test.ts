@@ -46,6 +46,7 @@ test.runIf(isRoot)('exFAT: no case, no links, no sockets', async ({ skip }) => {
   truncateSync(`${top}/image`, 200 << 20);
   loop = String(spawnSync('losetup', ['-f', '--show', `${top}/image`]).stdout ?? '').trim();
   if (!succeeds('mkfs.exfat', loop) || !succeeds('mount.exfat-fuse', loop, disk)) skip();
+  expect(env.fs.reservesAtWrite!(disk)).toBe(false);
   const db = await exerciseOddNames(env, disk);
   await expect(openOn(env, {}, `${disk}/DB`)).rejects.toMatchObject({
     code: 'FolderLockedException',
@@ -120,6 +121,30 @@ describe.runIf(isRoot).each(['ext4', 'xfs', 'btrfs'])(
         expect(await again.table('t').count()).toBe(rows);
       },
     );
+
+    test('refuses the puts of busy writers, whose segment grows in their thread', async () => {
+      expect(env.fs.reservesAtWrite!(disk)).toBe(true);
+      let [next, stored] = [0, 1];
+      {
+        await using db = await start();
+        await createFilled(db);
+        const put = async () => {
+          await db.table('t').put(`busy${next++}`, { 'f:q': randomBytes(8000) });
+          stored++;
+        };
+        const putAll = async () => {
+          for (;;) await put();
+        };
+        await Promise.all(Array.from({ length: 50 }, put));
+        fill();
+        for (const end of await Promise.allSettled(Array.from({ length: 50 }, putAll)))
+          expect(end).toMatchObject({ reason: { code: 'DiskFullException' } });
+        unfill();
+        await Promise.all(Array.from({ length: 50 }, put));
+      }
+      await using again = await start();
+      expect(await again.table('t').count()).toBe(stored);
+    });
 
     test.each([true, false])('opens a killed store; reserve: %s', async (hasReserve) => {
       {
