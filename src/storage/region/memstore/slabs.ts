@@ -7,7 +7,7 @@
  *          0     8  links to other cells of the row (rows.ts)
  *          8     4  upper half of the write number (at most 2^31-1); its top bit is set when the cell has tags
  *         12     4  lower half of the write number
- *         16     n  the edit (cell/row_edit.ts), which begins with a KeyValue; then the stubs of its later cells (edits.ts)
+ *         16     n  the edit (cell/row_edit.ts), which begins with a KeyValue
  *
  * A ref is an int32: the slab's number in the upper 13 bits, offset / 4 in the lower 19. A slab larger than 2 MiB takes
  * one number for each 2 MiB begun, so that every offset in it can be named; `blocks[number]` is a view from there to the

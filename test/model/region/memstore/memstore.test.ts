@@ -424,6 +424,42 @@ describe('a backlog', () => {
   });
 });
 
+describe('a row of one edit', () => {
+  const editOf = (row: string, qualifiers: string, write: bigint): ModelCell[] =>
+    [...qualifiers].map((name) => ({ ...plainCell(row, write), qualifier: Buffer.from(name) }));
+
+  test('takes no memory for links, also after reads', () => {
+    const store = new Memstore({ walkMax: 2 });
+    const edits = Array.from({ length: 5000 }, (_, i) => editOf(`r${i}`, 'abcdefghijklmnop', 1n));
+    for (const edit of edits) put(store, edit);
+    const { heapBytes } = store;
+    expect(heapBytes / edits.length).toBeLessThan(15 * 16);
+    const cursor = store.cursor();
+    for (const edit of edits) expectAt(cursor, cursor.seek(seekKey(edit[9]!)), edit[9]);
+    expect(store.heapBytes).toBe(heapBytes);
+  });
+
+  const CASES = [64, 2].flatMap((walkMax) =>
+    [0, 1, 3].flatMap((at) => ['a', 'bdfh', 'cegi'].map((second) => ({ walkMax, at, second }))),
+  );
+
+  test.each(CASES)('keeps its cursors through a second edit: %o', ({ walkMax, at, second }) => {
+    const store = new Memstore({ walkMax });
+    const [first, later] = [editOf('r', 'bdfh', 1n), editOf('r', second, 2n)];
+    put(store, first);
+    const cursors = [store.cursor(), store.cursor(), store.cursor()] as const;
+    for (const cursor of cursors) cursor.seek(seekKey(first[at]!));
+    put(store, later);
+    const cells = [...first, ...later].sort(compareCells);
+    const [here, ...rest] = cells.slice(cells.indexOf(first[at]!));
+    expectEnd(cursors[0], here, rest[0]);
+    expectAt(cursors[0], READY, here);
+    for (const cell of [...rest, undefined]) expectAt(cursors[0], cursors[0].next(), cell);
+    expectAt(cursors[1], cursors[1].reseek(seekKey(here!)), here);
+    expectAt(cursors[2], cursors[2].nextColumn(), rest[0]);
+  });
+});
+
 describe('whole stores', () => {
   test('an empty store has no cell, and costs little', () => {
     const store = new Memstore();
