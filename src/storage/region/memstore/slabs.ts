@@ -16,7 +16,7 @@
  * Limit: 8,192 numbers, that is 16 GiB in cells below 512 KiB and never less than 4 GiB.
  */
 import { wordsOf } from '../../../base/cell/index.ts';
-import { allocateShared, invariant } from '../../../io/index.ts';
+import { COLLECTED_BYTES_MIN, allocateShared, invariant } from '../../../io/index.ts';
 
 export const REF_OFFSET_BITS = 19;
 export const REF_OFFSET_MASK: number = (1 << REF_OFFSET_BITS) - 1;
@@ -44,8 +44,11 @@ export function slabSizeOf(length: number): number {
   return (CELL_HEADER_SIZE + length + ALIGNMENT - 1) & -ALIGNMENT;
 }
 
-/** Smaller slabs can be very many, so they share one `allocateBallast` buffer. */
-const BALLAST_SIZE_MIN = 65536;
+/**
+ * The bytes of slabs, of all memstores, that no ballast stands for yet. With a small heap, V8 makes a
+ * full collection for each few MiB of ballast, but only one for a large buffer.
+ */
+let uncountedBytes = 0;
 
 /**
  * Returns a ballast buffer that makes V8's garbage collector account for this many bytes of slabs.
@@ -80,7 +83,6 @@ export class Slabs {
   readonly words: DataView[] = [];
   readonly buffers: ArrayBufferLike[] = [];
   readonly #ballast: ArrayBuffer[] = [];
-  #uncountedBytes = 0;
   /** Bytes of all slabs. */
   bytes = 0;
   #older: OpenSlab = { number: 0, used: 0, size: 0 };
@@ -116,9 +118,11 @@ export class Slabs {
     const count = Math.ceil(slabSize / SLAB_SIZE);
     invariant(number + count <= SLAB_COUNT_MAX, 'memstore has no slab numbers left', number, count);
     const buffer = allocateShared(slabSize);
-    const uncounted = this.#uncountedBytes + slabSize;
-    if (uncounted >= BALLAST_SIZE_MIN) this.#ballast.push(allocateBallast(uncounted));
-    this.#uncountedBytes = uncounted < BALLAST_SIZE_MIN ? uncounted : 0;
+    uncountedBytes += slabSize;
+    if (uncountedBytes >= COLLECTED_BYTES_MIN) {
+      this.#ballast.push(allocateBallast(uncountedBytes));
+      uncountedBytes = 0;
+    }
     addBlocks(this.blocks, this.words, buffer);
     this.buffers.push(buffer);
     this.bytes += slabSize;
