@@ -22,6 +22,7 @@ function underPressure(work: (store: StoreConnection) => Promise<void>): Promise
 
 const WRITES: Record<string, (store: StoreConnection) => Promise<unknown>> = {
   'a put': (store) => store.table('t').put('r', values),
+  mutateRows: (store) => store.table('t').mutateRows([{ delete: 'other' }, { put: 'r', values }]),
   'a batch': (store) => store.table('t').batch([{ put: 'r', values }]),
   'a transaction in a region': (store) =>
     store.table('t').transact('r', async (tx) => tx.put('r', values)),
@@ -48,6 +49,17 @@ test.each(Object.keys(WRITES))('%s is not throttled otherwise', (name) =>
     expect(slowedOf(store)).toBe(0);
   }),
 );
+
+test('a throttled put is committed within its call, and resolves after the wait', () =>
+  underPressure(async (store) => {
+    const { queue, env } = store.engine;
+    await store.table('t').put('first', values);
+    const [commits, startMs] = [queue.commits, env.clock.monotonicMs()];
+    const put = store.table('t').put('r', values, { durability: 'SKIP_WAL' });
+    expect(queue.commits).toBe(commits + 1);
+    await put;
+    expect(env.clock.monotonicMs() - startMs).toBeGreaterThanOrEqual(2);
+  }));
 
 test('a flush is never throttled', () =>
   underPressure(async (store) => {
