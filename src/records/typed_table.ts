@@ -237,12 +237,13 @@ function tryRecordOf(
 function changesOf({
   writeKind: kind,
   omitted,
+  presence,
 }: Records): Partial<Record<WriteName, RecordChange>> | null {
   if (kind === null) return null;
   const { spec, keeps } = kind.test;
-  const update: RecordChange = { method: 'checkAndMutate', spec, keeps };
+  const update: RecordChange = { method: 'update', spec, keeps, presence, refusal: kind.refusal };
   if (omitted !== null) return { put: update, update };
-  return { update, replace: { method: 'replace', spec: kind.spec, keeps: null } };
+  return { update, replace: { method: 'replace', scope: kind.spec } };
 }
 
 function sendBatch(

@@ -20,8 +20,10 @@ import type {
   Values,
 } from '../model/index.ts';
 import { copyArgument } from '../model/argument_copy.ts';
+import type { RankedRecord, RecordChange } from '../model/saved_types/record_encoder.ts';
 import {
   MUTATE_DELETE,
+  ONLY_TYPED,
   cellKeysOf,
   checkMutations,
   columnKey,
@@ -92,6 +94,21 @@ export function toCheckedWrite(
   const mutations = toRowMutations(row, given);
   const checked = toByteCondition(mutations[0]!.row, condition);
   return new WriteRequest('checkAndMutate', mutations, [checked]);
+}
+
+/** Returns the request of a write that `TableBackend#tryRecord` takes. */
+export function toRecordWrite(
+  row: Bytes,
+  record: RankedRecord,
+  change: RecordChange | undefined,
+): WriteRequest {
+  const values = record.toValues();
+  if (change?.method === 'replace') {
+    const replacement = { ...toReplacement(row, values), scope: change.scope };
+    return new WriteRequest('single', [replacement]);
+  }
+  const put = { put: row, values, options: ONLY_TYPED };
+  return change ? toCheckedWrite(row, change.presence.condition, put) : toWrite(put);
 }
 
 /**

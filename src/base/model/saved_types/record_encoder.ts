@@ -3,7 +3,7 @@ import { compareBytes, putU32 } from '../../cell/index.ts';
 import { booleanBytes } from './values.ts';
 import { IllegalArgumentException } from '../errors.ts';
 import type { ReadSpec } from '../read_spec.ts';
-import type { Value, Values } from '../requests.ts';
+import type { Bytes, Condition, Value, Values } from '../requests.ts';
 import { splitColumn, type Result } from '../result.ts';
 import { toValueBytes } from '../values.ts';
 import type { Codec } from './codecs.ts';
@@ -27,13 +27,18 @@ export interface RankedColumn {
 export type RankedValue = Value | number;
 
 /** A write that depends on the stored record: an update or a replace, without options. */
-export interface RecordChange {
-  /** The method of the table that it stands for. */
-  readonly method: 'checkAndMutate' | 'replace';
-  /** Reads what makes a row a record for an update, and all that it covers for a replace. */
+export type RecordChange = RecordUpdate | { readonly method: 'replace'; readonly scope: ReadSpec };
+
+export interface RecordUpdate {
+  readonly method: 'update';
+  /** Reads what makes a row a record. */
   readonly spec: ReadSpec;
   /** Null if every result is a record. */
   readonly keeps: ((result: Result) => boolean) | null;
+  /** The same test for a `checkAndMutate`. */
+  readonly presence: { readonly condition: Condition };
+  /** Returns the error for a row that is no record. */
+  readonly refusal: (row: Bytes) => Error;
 }
 
 const TRUE = booleanBytes(true);

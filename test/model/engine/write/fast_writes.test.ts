@@ -63,9 +63,12 @@ function caller(seed: number, db: Any, users: Any, nowMs: () => number) {
       return raw.mutateRows(Array.from({ length: 1 + random.int(4) }, () => mutation(pick(rows))));
     }
     if (kind < 88) return raw.batch([mutation(row)], { throwOnError: true }).then(() => 0n);
-    // A condition locks its rows until a later turn.
     const conditions = [{ row, column: 'd:none', value: null }];
-    if (kind < 96) return raw.mutateRows([mutation(row)], { conditions }).then(() => 0n);
+    if (kind < 96) {
+      // This write locks its rows until a later turn.
+      using _ = vi.spyOn(db.engine.rows, 'freeRegionOf').mockReturnValue(null);
+      return raw.mutateRows([mutation(row)], { conditions }).then(() => 0n);
+    }
     return isAlone ? db.admin.flush() : users.put(row, { name: 'p', kind: 'p' });
   };
 }
