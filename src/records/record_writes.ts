@@ -33,12 +33,14 @@ export class RecordWrites {
   readonly #schema: RecordSchema;
   readonly #expiry: SavedExpiry | null;
   readonly #needsExpiry: boolean;
+  readonly #requiredRanks: readonly number[];
 
   /** With `omitsExpiry`, neither the declaration nor its table says how records expire. */
   constructor(schema: RecordSchema, expiry: SavedExpiry | null, omitsExpiry: boolean) {
     this.#expiry = expiry;
     this.#needsExpiry = omitsExpiry && schema.fields.size > 1;
     this.#schema = schema;
+    this.#requiredRanks = schema.required.map(({ name }) => schema.encoder.rankOf(name));
   }
 
   /** Returns the checked values of a put that has no map; null for a table with maps. */
@@ -46,7 +48,7 @@ export class RecordWrites {
     const { maps, encoder } = this.#schema;
     if (maps.length > 0) return null;
     const ranked = encoder.rank(record);
-    this.#checkRequired(record, 'put');
+    if (this.#lacksRequired(ranked)) this.#checkRequired(record, 'put');
     if (this.#schema.defaults.length > 0 && !ranked.values.some(isDefined)) throw nothingToPut();
     return ranked;
   }
@@ -59,7 +61,7 @@ export class RecordWrites {
   /** Returns the checked values of a replace; null if it needs `replacing`. */
   rankedReplace(record: object): RankedRecord | null {
     const ranked = this.#rankSome(record, 'Values of replace');
-    if (ranked !== null) this.#checkRequired(record, 'replace');
+    if (ranked !== null && this.#lacksRequired(ranked)) this.#checkRequired(record, 'replace');
     return ranked;
   }
 
@@ -95,6 +97,11 @@ export class RecordWrites {
     const values = this.#encode(record);
     this.#checkRequired(record, 'replace');
     return values;
+  }
+
+  #lacksRequired({ values }: RankedRecord): boolean {
+    for (const rank of this.#requiredRanks) if (values[rank] === undefined) return true;
+    return false;
   }
 
   #checkRequired(record: object, operation: string): void {

@@ -134,24 +134,20 @@ function rowWriter(table: OwnTable, records: Records): Pick<TableMethods, WriteN
   const tryRecord = tryRecordOf(table, records);
   const changes = tryRecord && changesOf(records);
   const rowOf = rowToWrite.bind(null, table, schema);
-  const writable = (options?: MutationOptions): Table =>
-    writableTable(table, records, options?.ttl !== undefined);
-  const named = <T>(call: () => Promise<T>): Promise<T> => namingAsync(schema.table, call);
+  const writable = writableFor.bind(null, table, records);
   // A closure in a method would make its fast path allocate the variables that this captures.
-  const whenNamed = <T>(result: Promise<T>): Promise<T> => named(() => result);
+  const whenNamed = <T>(result: Promise<T>): Promise<T> => namingAsync(schema.table, () => result);
   return {
     put(row, values, options) {
       try {
-        const target = writable(options);
         const key = rowOf('put', row);
         if (options !== undefined) checkTypedTs(table, options, records.lifeMs);
         const record = writes.ranked(values);
         const commit =
           record && changes && options === undefined ? tryRecord(key, record, changes.put) : null;
         if (commit) return commit;
-        return whenNamed(
-          target.put(key, record?.toValues() ?? writes.putting(values), writes.putOptions(options)),
-        );
+        const cells = record?.toValues() ?? writes.putting(values);
+        return whenNamed(writable(options).put(key, cells, writes.putOptions(options)));
       } catch (error) {
         return Promise.reject(namingTable(schema.table, error));
       }
@@ -173,21 +169,28 @@ function rowWriter(table: OwnTable, records: Records): Pick<TableMethods, WriteN
     },
     replace(given, values, options) {
       try {
-        const [target, row] = [writable(), rowOf('replace', given)];
+        const row = rowOf('replace', given);
         const record =
           changes?.replace && options === undefined ? writes.rankedReplace(values) : null;
         const commit = record && tryRecord!(row, record, changes!.replace);
         if (commit) return commit;
         const cells = record?.toValues() ?? writes.replacing(values);
-        return whenNamed(target.replace(row, cells, writes.replaceOptions(options)));
+        return whenNamed(writable().replace(row, cells, writes.replaceOptions(options)));
       } catch (error) {
         return Promise.reject(namingTable(schema.table, error));
       }
     },
-    delete: (row, ...rest) =>
-      named(() => writable().delete(rowOf('delete', row), deleteSpecOf(table, records, rest))),
+    delete(given, ...rest) {
+      try {
+        const row = rowOf('delete', given);
+        const commit = rest.length === 0 && tryRecord?.(row, null);
+        return commit || whenNamed(writable().delete(row, deleteSpecOf(table, records, rest)));
+      } catch (error) {
+        return Promise.reject(namingTable(schema.table, error));
+      }
+    },
     increment: (given, record, givenOptions) =>
-      named(async () => {
+      namingAsync(schema.table, async () => {
         checkTypedTs(table, givenOptions, records.lifeMs);
         const options = writes.options(exactly(givenOptions));
         const [row, amounts] = [rowOf('increment', given), writes.amounts(record, options)];
@@ -199,8 +202,12 @@ function rowWriter(table: OwnTable, records: Records): Pick<TableMethods, WriteN
   };
 }
 
-/** Returns the row of a key, and notes its write. */
+const writableFor = (table: OwnTable, records: Records, options?: MutationOptions): Table =>
+  writableTable(table, records, options?.ttl !== undefined);
+
+/** Returns the row of a key, and notes its write. Throws IllegalArgumentException on a pin. */
 function rowToWrite(table: OwnTable, schema: RecordSchema, method: WriteName, key: unknown): Bytes {
+  checkWritable(table);
   const row = schema.row(key);
   besideOf(table)?.write(method, row);
   return row;
@@ -227,10 +234,10 @@ function tryRecordOf(
   { expiry, omitted, indexes }: Records,
 ): NonNullable<OwnTable['backend']['tryRecord']> | null {
   if (expiry !== null || backend.tryRecord === undefined) return null;
+  if (omitted === null) return backend.tryRecord.bind(backend);
   // The slow writes of `withoutCreation` wait in this queue, and a fast one must not pass them.
-  const queue = omitted === null ? null : writeQueueOf(indexes!.db);
-  return (row, record, change) =>
-    queue === null || queue.size === 0 ? backend.tryRecord!(row, record, change) : null;
+  const queue = writeQueueOf(indexes!.db);
+  return (...write) => (queue.size === 0 ? backend.tryRecord!(...write) : null);
 }
 
 /** Returns the third argument of `tryRecord` for each write. A replace that lacks one is slow. */

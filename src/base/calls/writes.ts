@@ -99,9 +99,10 @@ export function toCheckedWrite(
 /** Returns the request of a write that `TableBackend#tryRecord` takes. */
 export function toRecordWrite(
   row: Bytes,
-  record: RankedRecord,
+  record: RankedRecord | null,
   change: RecordChange | undefined,
 ): WriteRequest {
+  if (record === null) return toWrite({ delete: row });
   const values = record.toValues();
   if (change?.method === 'replace') {
     const replacement = { ...toReplacement(row, values), scope: change.scope };

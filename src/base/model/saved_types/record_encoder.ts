@@ -100,6 +100,11 @@ export class RecordEncoder {
     this.#byName = new Map(this.#columns.map((column) => [column.name, column]));
   }
 
+  /** Returns the rank of a field's column; -1 if the encoder has none. */
+  rankOf(name: string): number {
+    return this.#byName.get(name)?.rank ?? -1;
+  }
+
   /** Returns the record's own values. Throws IllegalArgumentException, naming the column. */
   rank(record: object): RankedRecord {
     const values = new Array<RankedValue | undefined>(this.#columns.length);
