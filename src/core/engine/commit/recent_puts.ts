@@ -28,6 +28,8 @@ interface Tso {
  * family that a delete marker covers maps to null.
  */
 type Puts = Map<number, number | null>;
+/** No hash is negative. This key has the earliest TSO among the puts. */
+const EARLIEST = -1;
 
 export class RecentPuts {
   /** The oracle's millisecond at the last write of a family of several versions. */
@@ -68,7 +70,7 @@ export class RecentPuts {
         const column = columnHash(mutation, at, length, family);
         if (type === TYPE_DELETE_FAMILY) puts.set(family, null);
         else if (type === TYPE_DELETE_COLUMN) puts.set(column, null);
-        else if (type === TYPE_PUT && !puts.has(column)) puts.set(column, distanceOf(oracle, ms));
+        else if (type === TYPE_PUT) puts.getOrInsert(column, distanceOf(oracle, ms));
         return false;
       });
     }
@@ -88,7 +90,8 @@ export class RecentPuts {
     }
     this.#latestMs = Math.max(this.#latestMs, ms);
     let puts = this.#puts.get(ms);
-    if (puts === undefined) this.#puts.set(ms, (puts = new Map() as Puts));
+    if (puts === undefined)
+      this.#puts.set(ms, (puts = new Map([[EARLIEST, distanceOf(this.#oracle, ms)]])));
     return puts;
   }
 
@@ -114,6 +117,7 @@ export class RecentPuts {
   #replacesAcknowledged(parts: readonly TimedCells[], puts: Puts, ms: number): boolean {
     const beforeStep = this.#stepFrom === null ? Infinity : distanceOf(this.#stepFrom, ms) - 1;
     const acknowledged = Math.min(beforeStep, distanceOf(this.#readPoint, ms));
+    if (puts.get(EARLIEST)! > acknowledged) return false;
     for (const { region, mutation } of parts) {
       for (let i = 0; mutation.latestPut && i < mutation.count; i++) {
         const store = region.stores[mutation.family[i]!]!;
