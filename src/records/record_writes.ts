@@ -43,11 +43,11 @@ export class RecordWrites {
     this.#requiredRanks = schema.required.map(({ name }) => schema.encoder.rankOf(name));
   }
 
-  /** Returns the checked values of a put that has no map; null for a table with maps. */
-  ranked(record: object): RankedRecord | null {
+  /** Returns the checked values of a put, as `RecordEncoder#rank` does; null for a table with maps. */
+  ranked(record: object, borrows?: boolean): RankedRecord | null {
     const { maps, encoder } = this.#schema;
     if (maps.length > 0) return null;
-    const ranked = encoder.rank(record);
+    const ranked = encoder.rank(record, borrows);
     if (this.#lacksRequired(ranked)) this.#checkRequired(record, 'put');
     if (this.#schema.defaults.length > 0 && !ranked.values.some(isDefined)) throw nothingToPut();
     return ranked;

@@ -142,9 +142,9 @@ function rowWriter(table: OwnTable, records: Records): Pick<TableMethods, WriteN
       try {
         const key = rowOf('put', row);
         if (options !== undefined) checkTypedTs(table, options, records.lifeMs);
-        const record = writes.ranked(values);
-        const commit =
-          record && changes && options === undefined ? tryRecord(key, record, changes.put) : null;
+        const isPlain = changes !== null && options === undefined;
+        const record = writes.ranked(values, isPlain);
+        const commit = record && isPlain ? tryRecord!(key, record, changes.put) : null;
         if (commit) return commit;
         const cells = record?.toValues() ?? writes.putting(values);
         return whenNamed(writable(options).put(key, cells, writes.putOptions(options)));

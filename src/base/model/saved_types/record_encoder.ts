@@ -1,12 +1,13 @@
 /** Checks the records of typed writes, and brings their values into HBase's order of columns. */
 import { compareBytes, putU32 } from '../../cell/index.ts';
+import { isBytes } from '../../../io/index.ts';
 import { booleanBytes } from './values.ts';
 import { IllegalArgumentException } from '../errors.ts';
 import type { ReadSpec } from '../read_spec.ts';
 import type { Bytes, Condition, Value, Values } from '../requests.ts';
 import { splitColumn, type Result } from '../result.ts';
 import { toValueBytes } from '../values.ts';
-import type { Codec } from './codecs.ts';
+import { codecs, type Codec } from './codecs.ts';
 import { formOf } from './in_place.ts';
 import type { Form } from './in_place.ts';
 
@@ -48,11 +49,16 @@ const scratch = new DataView(new ArrayBuffer(8));
 /** The checked values of one record, by the ranks of their columns. */
 export class RankedRecord {
   readonly columns: readonly RankedColumn[];
-  readonly values: readonly (RankedValue | undefined)[];
+  values: readonly (RankedValue | undefined)[];
 
   constructor(columns: readonly RankedColumn[], values: readonly (RankedValue | undefined)[]) {
     this.columns = columns;
     this.values = values;
+  }
+
+  /** Copies the bytes that `rank` may have borrowed. */
+  own(): void {
+    this.values = this.values.map((one) => (typeof one === 'object' ? Buffer.from(one) : one));
   }
 
   /** Returns the value of a put for a column that the record has. */
@@ -105,8 +111,11 @@ export class RecordEncoder {
     return this.#byName.get(name)?.rank ?? -1;
   }
 
-  /** Returns the record's own values. Throws IllegalArgumentException, naming the column. */
-  rank(record: object): RankedRecord {
+  /**
+   * Returns the record's own values. Throws IllegalArgumentException, naming the column. With
+   * `borrows`, the values of `codecs.bytes` are not copied.
+   */
+  rank(record: object, borrows: boolean = false): RankedRecord {
     const values = new Array<RankedValue | undefined>(this.#columns.length);
     const usual = this.#lastOrder;
     let at = 0;
@@ -117,7 +126,8 @@ export class RecordEncoder {
       if (value === undefined) continue;
       if (usual[at]?.name !== name) usual[at] = this.#byName.get(name) ?? this.#refuse(name);
       const column = usual[at++]!;
-      values[column.rank] = usualValue(column.form, value) ?? encodeWithCodec(column, value);
+      if (borrows && column.codec === codecs.bytes && isBytes(value)) values[column.rank] = value;
+      else values[column.rank] = usualValue(column.form, value) ?? encodeWithCodec(column, value);
     }
     return new RankedRecord(this.#columns, values);
   }
