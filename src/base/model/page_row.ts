@@ -54,7 +54,13 @@ export class PageLayout {
 export interface PageBytes extends Lender {
   readonly bytes: Buffer;
   readonly layout: PageLayout;
+  /** The bits of the columns that some row may lack, and in which one may not have its type's length. */
+  lacks: number;
+  misfits: number;
 }
+
+/** Columns from 31 on share a bit. */
+export const bitOf = (column: number): number => 1 << Math.min(column, 31);
 
 export const keyLengthOf = (words: DataView, at: number): number => words.getUint16(at - 2);
 

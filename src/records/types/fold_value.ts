@@ -42,6 +42,11 @@ export class FoldValue {
     this.#ownWords = this.#own === null ? NO_WORDS : wordsOf(this.#own);
   }
 
+  /** Whether a row that lacks the column simply has no value. */
+  get isOptional(): boolean {
+    return !this.#isRequired && this.#own === null;
+  }
+
   /** Finds a column's value. Returns false if it has the wrong length, or must not be missing. */
   find(places: Int32Array, bytes: Uint8Array, words: DataView): boolean {
     const at = (this.at = places[this.place]!);

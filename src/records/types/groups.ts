@@ -96,8 +96,23 @@ export class Groups implements GroupLists {
   }
 }
 
+/** Adds the double, or the integer of `length` bytes, at `at` to the sum at `sumAt`. */
+export function addValue(
+  numbers: number[],
+  sumAt: number,
+  isDouble: boolean,
+  words: DataView,
+  at: number,
+  length: number,
+): void {
+  if (isDouble) return addDouble(numbers, sumAt, words.getFloat64(at));
+  let limb = sumAt + SUM_WIDTH - (length >> 1);
+  numbers[limb]! += words.getInt16(at);
+  for (let i = 2; i < length; i += 2) numbers[++limb]! += words.getUint16(at + i);
+}
+
 /** Adds to the sum at `at` by Neumaier's method, as SQLite does. */
-export function addDouble(numbers: number[], at: number, value: number): void {
+function addDouble(numbers: number[], at: number, value: number): void {
   const sum = numbers[at]!;
   const next = (numbers[at] = sum + value);
   numbers[at + 1]! += Math.abs(sum) >= Math.abs(value) ? sum - next + value : value - next + sum;

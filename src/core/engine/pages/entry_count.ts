@@ -8,9 +8,9 @@ import { filterMaker, mustPassAll, singleColumnValueFilter } from '../../../base
 import { normalizeScan } from '../../../base/model/index.ts';
 import type { IndexEntries, ScanSpec } from '../../../base/model/index.ts';
 import type { FoldedRange } from '../../../base/model/fold_spec.ts';
+import { bitOf } from '../../../base/model/page_row.ts';
 import { CellBatch, type ReadMoment } from '../../../storage/region/index.ts';
 import type { TableState } from '../state/table_state.ts';
-import { bitOf } from './page.ts';
 import { PATCH_CELLS, PageScan } from './page_scan.ts';
 import type { PageSet } from './page_set.ts';
 import type { Pages } from './pages.ts';

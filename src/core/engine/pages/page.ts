@@ -20,9 +20,9 @@ const VECTOR_BYTES = 250;
 /** What a row takes in the hash table, which is between a third and two thirds full. */
 const INDEXED_BYTES = 16;
 
-/** The room for patches that a page has after its fill, and after its rows have moved. */
+/** The room for patches that a page has after its fill, and after it has grown. Offsets stay below 2^16. */
 const FILL_SPARE = 1 / 16;
-const MOVE_SPARE = 1 / 4;
+const GROWN_SPARE = 1 / 4;
 
 /** Returns a number that stands for a value in a vector. */
 export type Digest = (page: PageBytes, at: number, length: number) => number;
@@ -36,9 +36,6 @@ interface Vector {
 
 /** A read point. */
 export type Point = Pick<ReadMoment, 'high' | 'low'>;
-
-/** Columns from 31 on share a bit. */
-export const bitOf = (column: number): number => 1 << Math.min(column, 31);
 
 export class Page implements PageMemory {
   readonly from: Uint8Array;
@@ -55,9 +52,6 @@ export class Page implements PageMemory {
   /** The first and the last millisecond that it serves. */
   fromMs = 0;
   untilMs: number = Infinity;
-  /** The bits of the columns that some row may lack, and in which one may not have its type's length. */
-  lacks = 0;
-  misfits = 0;
   /** The keys, one character for each byte, whose rows must be read again. Null for none. */
   marked: Set<string> | null = null;
   /** Its number in the hash table, or 0, and whether that has each of its rows that is not marked. */
@@ -69,7 +63,9 @@ export class Page implements PageMemory {
   chargedBytes = 0;
   usedAt = 0;
   readonly #owner: { drop(page: Page): void };
+  /** The bytes of all rows that it has had since they last moved, and of those that it has now. */
   #usedBytes: number;
+  #liveBytes: number;
   #vectors: Vector[] = [];
 
   /** Copies the builder's rows. */
@@ -83,7 +79,7 @@ export class Page implements PageMemory {
     this.from = from;
     this.to = to;
     this.rows = built.rows;
-    this.#usedBytes = built.usedBytes;
+    this.#usedBytes = this.#liveBytes = built.usedBytes;
     [this.data, this.starts] = allocate(built.layout, built.rows, built.usedBytes, FILL_SPARE);
     this.data.bytes.set(built.bytes.subarray(0, built.usedBytes));
     this.starts.set(built.starts.subarray(0, built.rows));
@@ -160,38 +156,51 @@ export class Page implements PageMemory {
     return this.rows < this.starts.length && this.#usedBytes + bytes <= this.data.bytes.length;
   }
 
-  /**
-   * Moves the rows to new memory, which has room for more. Returns false, with nothing changed, if the
-   * page would be too large.
-   */
-  makeRoomFor(bytes: number): boolean {
-    const { rows, data: old, starts: oldStarts } = this;
-    const { headerBytes, sizes } = old.layout;
-    const sizeOf = (at: number): number => headerBytes + startOf(old.words, at, sizes.length);
-    let needed = bytes;
-    for (let i = 0; i < rows; i++) needed += sizeOf(oldStarts[i]!);
-    if (rows >= 2 * PAGE_ROWS || needed > 1.5 * PAGE_BYTES) return false;
-    const [data, starts] = allocate(old.layout, rows + 1, needed, MOVE_SPARE);
-    let to = 0;
-    for (let i = 0; i < rows; i++) {
-      const at = oldStarts[i]!;
-      copyRange(old.bytes, old.words, at - headerBytes, data.bytes, data.words, to, sizeOf(at));
-      starts[i] = to + headerBytes;
-      to += sizeOf(at);
+  /** Whether it may get more rows. A page that may not is filled again, as two. */
+  get mayGrow(): boolean {
+    return this.rows < 2 * PAGE_ROWS && this.#liveBytes < 1.25 * PAGE_BYTES;
+  }
+
+  /** Whether `grow` changes the offsets of the rows, to leave out those that were replaced. */
+  get movesRows(): boolean {
+    return this.#usedBytes > 1.5 * Math.min(this.#liveBytes, PAGE_BYTES);
+  }
+
+  /** Gets new memory, which has room for a row of so many bytes, and for some more. */
+  grow(bytes: number): void {
+    const { rows, data: old, starts: oldStarts, movesRows } = this;
+    const size = movesRows ? this.#liveBytes : this.#usedBytes;
+    const [data, starts] = allocate(old.layout, rows + 1, size + bytes, GROWN_SPARE);
+    if (movesRows) {
+      const { headerBytes } = old.layout;
+      for (let i = 0, to = 0; i < rows; to += this.#sizeAt(i++)) {
+        const at = oldStarts[i]! - headerBytes;
+        copyRange(old.bytes, old.words, at, data.bytes, data.words, to, this.#sizeAt(i));
+        starts[i] = to + headerBytes;
+      }
+    } else {
+      data.bytes.set(old.bytes.subarray(0, size));
+      starts.set(oldStarts.subarray(0, rows));
     }
-    [this.data, this.starts, this.#usedBytes] = [data, starts, to];
+    [data.lacks, data.misfits] = [old.lacks, old.misfits];
+    [this.data, this.starts, this.#usedBytes] = [data, starts, size];
     this.#vectors = this.#vectors.map((one) => {
       const values = new Float64Array(starts.length);
       values.set(one.values.subarray(0, rows));
       return { ...one, values };
     });
-    return true;
+  }
+
+  #sizeAt(position: number): number {
+    const { layout, words } = this.data;
+    return layout.headerBytes + startOf(words, this.starts[position]!, layout.sizes.length);
   }
 
   /** Replaces the row of a key by the builder's, which may be none. Returns its offset, or -1. */
   splice(key: Uint8Array, built: PageBuilder): number {
     const position = this.search(key);
     const next = position + Number(this.hasKeyAt(position, key));
+    this.#liveBytes += built.usedBytes - (next > position ? this.#sizeAt(position) : 0);
     if (next !== position + built.rows) {
       this.starts.copyWithin(position + built.rows, next, this.rows);
       for (const { values } of this.#vectors)
@@ -211,8 +220,8 @@ export class Page implements PageMemory {
   #takeBounds({ fromMs, untilMs, lacks, misfits }: PageBuilder): void {
     this.fromMs = Math.max(this.fromMs, fromMs);
     this.untilMs = Math.min(this.untilMs, untilMs);
-    this.lacks |= lacks;
-    this.misfits |= misfits;
+    this.data.lacks |= lacks;
+    this.data.misfits |= misfits;
   }
 }
 
@@ -225,7 +234,10 @@ function allocate(
   const rows = Math.ceil(rowsMin * (1 + spare));
   const memory = new ArrayBuffer(2 * rows + Math.ceil(size * (1 + spare)));
   const bytes = Buffer.from(memory, 2 * rows);
-  return [{ bytes, words: wordsOf(bytes), layout }, new Uint16Array(memory, 0, rows)];
+  return [
+    { bytes, words: wordsOf(bytes), layout, lacks: 0, misfits: 0 },
+    new Uint16Array(memory, 0, rows),
+  ];
 }
 
 /** Returns whether the row at `at` has the key of `length` bytes at `keyAt`. */

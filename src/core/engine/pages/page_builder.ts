@@ -6,6 +6,7 @@ import type { Result, RowShape } from '../../../base/model/index.ts';
 import {
   ABSENT,
   NOT_ASCII,
+  bitOf,
   copyOut,
   keyLengthOf,
   type PageLayout,
@@ -13,7 +14,6 @@ import {
 import { isAscii } from '../../../base/model/saved_types/in_place.ts';
 import { PackedCell, cellExpiryMs, type Store } from '../../../storage/region/index.ts';
 import { COLUMNS_MAX, PAGE_BYTES, PAGE_ROWS, ROW_BYTES_MAX } from './limits.ts';
-import { bitOf } from './page.ts';
 
 /** A `RowSink`. One builder serves all pages, one after another. */
 export class PageBuilder {

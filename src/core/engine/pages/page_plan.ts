@@ -3,9 +3,9 @@ import { compareBytes, equalBytes } from '../../../base/cell/index.ts';
 import { rowConditionOf, type RowCondition } from '../../../base/filter/index.ts';
 import { STORE_LIMIT_NONE } from '../../../base/model/index.ts';
 import type { FamilyReadSpec, ReadSpec } from '../../../base/model/index.ts';
-import { ABSENT, endOf, type PageLayout } from '../../../base/model/page_row.ts';
+import { ABSENT, bitOf, endOf, type PageLayout } from '../../../base/model/page_row.ts';
 import { ColumnTest } from './column_test.ts';
-import { bitOf, type Page } from './page.ts';
+import type { Page } from './page.ts';
 
 /** Returns the family of a read that needs just the newest values of one, now; else null. */
 export function pagedFamilyOf(spec: ReadSpec): string | null {
@@ -95,7 +95,7 @@ export class PagePlan {
     return this.#tests.length === 0 && this.#hasColumns(page);
   }
 
-  #hasColumns({ lacks }: Page): boolean {
+  #hasColumns({ data: { lacks } }: Page): boolean {
     const bits = this.#selectedBits;
     return (lacks & this.#neededBits) === 0 && (bits === 0 || (~lacks & bits) !== 0);
   }

@@ -353,7 +353,7 @@ export class PageScan implements ScanSteps {
   #noteUse({ region, set }: PageView, page: Page, tookAll: boolean): void {
     if (region !== this.#counted) (this.#counted = region).readRequests++;
     this.untilMs = Math.min(this.untilMs, page.untilMs);
-    this.misfits |= page.misfits;
+    this.misfits |= page.data.misfits;
     this.#pages.used(page);
     // The page may have got a vector.
     if (!tookAll) set.charge(page);

@@ -164,13 +164,16 @@ export class PageSet implements StorePages {
     const index = this.index!;
     this.account.gain(-PATCH_COST);
     if (built.rows > 0 && !page.hasRoomFor(built.usedBytes)) {
-      // The rows move, and a page that gets still use returns to the hash table.
-      index.removePage(page);
-      page.gets = 0;
-      if (!page.makeRoomFor(built.usedBytes)) {
+      if (!page.mayGrow) {
         this.account.earn(3 * PAGE_ROWS);
         return this.drop(page);
       }
+      if (page.movesRows) {
+        // A page that gets still use returns to the hash table.
+        index.removePage(page);
+        page.gets = 0;
+      }
+      page.grow(built.usedBytes);
     }
     const at = page.splice(key, built);
     if (at >= 0 && page.number !== 0) index.add(page, at);
