@@ -7,6 +7,7 @@
  *     at                           the key, and then the values in the order of the layout
  */
 import { equalBytes } from '../cell/index.ts';
+import { sharedBytes } from '../../io/index.ts';
 import type { Column } from './requests.ts';
 import { BufferView, splitColumn, type Lender, type Result } from './result.ts';
 import { asciiText, isAscii } from './saved_types/in_place.ts';
@@ -96,7 +97,7 @@ let chunkAt = 0;
 /** Returns a copy of a key or a value of a page. It takes half the time of `Buffer.from`. */
 export function copyOut(bytes: Uint8Array, at: number, length: number): Uint8Array {
   if (chunkAt + length > chunkBytes.length) {
-    chunkBytes = new Uint8Array((chunk = new ArrayBuffer(CHUNK_BYTES)));
+    chunkBytes = sharedBytes(new Uint8Array((chunk = new ArrayBuffer(CHUNK_BYTES))));
     chunkAt = 0;
   }
   const [to, from] = [chunkBytes, chunkAt];

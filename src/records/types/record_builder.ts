@@ -117,11 +117,8 @@ function generate<T>(
     };`;
   try {
     // eslint-disable-next-line typescript/no-implied-eval
-    return Reflect.apply(
-      new Function(...Object.keys(scope), source),
-      null,
-      Object.values(scope),
-    ) as T;
+    const make = new Function(...Object.keys(scope), source);
+    return Reflect.apply(make, null, Object.values(scope)) as T;
   } catch {
     return null;
   }

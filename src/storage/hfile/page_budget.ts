@@ -39,6 +39,7 @@ export class PageBudget {
   missedRows = 0;
   /** False where `getSync` cannot read the disk, and so needs every block that is cached. */
   mayDisplace = false;
+  #isClosed = false;
   readonly #room: Room;
   readonly #pages = new Set<PageMemory>();
 
@@ -54,7 +55,7 @@ export class PageBudget {
       if (this.missedRows - oldest.usedAt > IDLE_ROWS_PER_BYTE * this.sizeBytes) oldest.drop();
       else if (this.#pages.delete(oldest)) this.#pages.add(oldest);
     }
-    return fits() && this.#room.isWanted(bytes);
+    return !this.#isClosed && fits() && this.#room.isWanted(bytes);
   }
 
   /** Returns whether pages of this size would fit, if there were no others. */
@@ -75,6 +76,12 @@ export class PageBudget {
     this.sizeBytes -= page.chargedBytes;
     this.#room.onFreed(page.chargedBytes);
     page.chargedBytes = 0;
+  }
+
+  /** Drops all pages, and admits no more. */
+  close(): void {
+    this.#isClosed = true;
+    this.shrinkTo(0);
   }
 
   /** Drops pages until the rest take at most so many bytes. */

@@ -122,8 +122,8 @@ function readUntilWait(
   batch: CellBatch,
   built: PageBuilder,
 ): typeof END | typeof WAIT | undefined {
-  // Its blocks are not read again, so they need no place in the cache.
-  const spec = { ...specOf(set.layout!), ...rows, cacheBlocks: false };
+  // Its blocks need a place in the cache only for a `getSync` that cannot read the disk.
+  const spec = { ...specOf(set.layout!), ...rows, cacheBlocks: !set.budget.mayDisplace };
   let scanner = source.open(table, region, spec, moment);
   if (scanner === null) return END;
   const rowsBefore = built.rows;

@@ -218,8 +218,8 @@ export class PageScan implements ScanSteps {
       const skipsUnfit = !reversed && unfitEnd !== null && compareBytes(unfitEnd, key) > 0;
       return this.#beginGap(region, set, skipsUnfit ? lesserEnd(end, unfitEnd) : end);
     }
-    for (let page: Page | undefined = set.pages[position]!; ;) {
-      const end: Uint8Array = reversed ? page.from : page.to;
+    for (let page = set.pages[position]; page !== undefined;) {
+      const end = reversed ? page.from : page.to;
       if (!page.serves(moment, moment.nowMs) || !this.#readPage(view, page, batch))
         return this.#beginGap(region, null, end);
       if (page === filled) {

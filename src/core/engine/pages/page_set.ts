@@ -32,13 +32,13 @@ export class PageSet implements StorePages {
   changes = 0;
   /** The rows that are marked now. */
   markedRows = 0;
-  readonly #budget: PageBudget;
+  readonly budget: PageBudget;
   #isClosed = false;
 
   constructor(store: Store, schema: TableSchema, budget: PageBudget) {
     this.store = store;
     this.schema = schema;
-    this.#budget = budget;
+    this.budget = budget;
   }
 
   get canFill(): boolean {
@@ -54,7 +54,7 @@ export class PageSet implements StorePages {
     weight: number,
     applied: { readonly appliedHigh: number; readonly appliedLow: number },
   ): void {
-    this.#budget.missedRows += rows;
+    this.budget.missedRows += rows;
     if (this.layout !== null) this.account.earn(weight * rows);
     else if (!this.#isClosed && this.account.begins(rows, this.store))
       this.#begin(applied.appliedHigh, applied.appliedLow);
@@ -95,7 +95,7 @@ export class PageSet implements StorePages {
     this.layout = this.notes = this.index = this.wholeRead = null;
     this.markedRows = 0;
     this.changes++;
-    for (const page of this.pages.splice(0)) this.#budget.remove(page);
+    for (const page of this.pages.splice(0)) this.budget.remove(page);
   }
 
   #stopNotes(): void {
@@ -151,7 +151,7 @@ export class PageSet implements StorePages {
     const last = after !== undefined && equalBytes(after, to) ? after : new Uint8Array(to);
     const page = new Page(this, first, last, built);
     page.raise(this.notes!.high, this.notes!.low);
-    page.usedAt = this.#budget.missedRows;
+    page.usedAt = this.budget.missedRows;
     page.isBeforeLongGap = isBeforeLongGap;
     // The fill was paid for as a whole page.
     if (built.refused === null) this.account.earn((3 * (PAGE_ROWS - built.rows)) >> 2);
@@ -212,7 +212,7 @@ export class PageSet implements StorePages {
   /** Tells the budget of a page's new size, which may evict any page. */
   charge(page: Page): void {
     const { sizeBytes } = page;
-    if (sizeBytes !== page.chargedBytes && this.has(page)) this.#budget.charge(page, sizeBytes);
+    if (sizeBytes !== page.chargedBytes && this.has(page)) this.budget.charge(page, sizeBytes);
   }
 
   /** Idempotent. */
@@ -223,6 +223,6 @@ export class PageSet implements StorePages {
     this.account.lost(page.rows);
     this.markedRows -= page.marked?.size ?? 0;
     this.index!.removePage(page);
-    this.#budget.remove(page);
+    this.budget.remove(page);
   }
 }

@@ -3,6 +3,7 @@ import * as hooks from 'vitest';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { codecs, declareTable, required } from '../../../../../src/index.ts';
 import { ttlTags } from '../../../../../src/base/mutation/tags.ts';
+import type { EmbeddedConnection } from '../../../../../src/core/engine/index.ts';
 import { HFileWriter } from '../../../../../src/storage/hfile/index.ts';
 import { TestClock, TestMachine, storeFixture } from '../../../../../src/testing/index.ts';
 import { exportTables } from '../../../../../src/tools/export/index.ts';
@@ -30,7 +31,7 @@ async function setUp(declared = {}, options = {}) {
   const table = await declareTable(db, { name: 't', fields: FIELDS, ...declared });
   await fillTable(table);
   machine.clock.advance(1000);
-  const { engine } = db as any;
+  const { engine } = db as EmbeddedConnection;
   return { machine, db, table, pages: engine.reads.pages, cache: engine.files.cache };
 }
 
@@ -220,6 +221,15 @@ describe('a page', () => {
     cache.resize(cache.budgetBytes - cache.freeBytes + 60_000);
     await paged(() => warm(table));
     expect(KEYS.filter((key) => table.raw.getSync(key) === null)).toEqual([]);
+  });
+
+  test('never spares a get the block that getSync then needs', async () => {
+    const { db, table } = await warmed({}, { blockCacheBytes: 64 << 20 });
+    expect(table.raw.getSync(keyOf(5))).not.toBeNull();
+    await warm(table);
+    await db.admin.flush('t');
+    await table.get(keyOf(5));
+    expect(table.raw.getSync(keyOf(5))).not.toBeNull();
   });
 });
 
