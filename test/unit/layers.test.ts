@@ -213,7 +213,7 @@ describe('layers', () => {
     expect(steps.length).toBeGreaterThan(10);
     const missing = steps.filter(
       ([, type, method, file]) =>
-        !new RegExp(`class ${type}\\b[^]*\\n  (?:async |readonly )?#?${method}[(:]`).test(
+        !new RegExp(`class ${type}\\b[^]*\\n  (?:async |readonly )?#?${method}[(:<]`).test(
           codeOf(file!),
         ),
     );

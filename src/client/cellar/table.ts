@@ -64,7 +64,7 @@ export class CellarTable implements TableBackend {
     columns: readonly string[],
     decode: (found: Result | null) => T,
   ): Promise<T> | null {
-    const spec = preparedSpecOf(columns);
+    const spec = preparedSpecOf(columns, 'values');
     const held = spec === undefined ? null : this.#invoker.heldForRead();
     if (held === null) return null;
     const key = ownRow(row);

@@ -1,5 +1,5 @@
 /** The rows of the keys `[from, to)` of one store, in order. */
-import { compareRanges, copyRange, isLess, wordsOf } from '../../../base/cell/index.ts';
+import { compareRanges, copyRange, isLess, sameBytes, wordsOf } from '../../../base/cell/index.ts';
 import {
   ABSENT,
   END_MASK,
@@ -248,7 +248,5 @@ export function hasKey(
   keyAt: number,
   length: number,
 ): boolean {
-  if (keyLengthOf(words, at) !== length) return false;
-  for (let i = length - 1; i >= 0; i--) if (bytes[at + i] !== key[keyAt + i]) return false;
-  return true;
+  return keyLengthOf(words, at) === length && sameBytes(bytes, at, key, keyAt, length);
 }

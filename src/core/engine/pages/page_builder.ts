@@ -1,5 +1,5 @@
 /** Turns the rows that the scanner or the point reader finds into the rows of a page. */
-import { compareRanges, copyRange, u32, wordsOf } from '../../../base/cell/index.ts';
+import { copyRange, sameBytes, u32, wordsOf } from '../../../base/cell/index.ts';
 import { spanAt, spanLength, type PlainRow } from '../../../base/codec/index.ts';
 import { PACKED_CELL_HEADER, TTL_FOREVER } from '../../../base/model/index.ts';
 import type { Result, RowShape } from '../../../base/model/index.ts';
@@ -147,5 +147,4 @@ export class PageBuilder {
 
 const hasQualifier = (cell: PackedCell, qualifier: Uint8Array): boolean =>
   cell.qualifierLength === qualifier.length &&
-  compareRanges(cell.block, cell.qualifierAt, qualifier.length, qualifier, 0, qualifier.length) ===
-    0;
+  sameBytes(cell.block, cell.qualifierAt, qualifier, 0, qualifier.length);
