@@ -10,6 +10,8 @@ export interface MemstoreStats {
   cellCount: number;
   /** Sum of the KeyValues' lengths. */
   cellBytes: number;
+  /** The greatest such sum for one edit. */
+  editBytesMax: number;
   /** Cells that are delete markers of any kind. */
   deleteCount: number;
   /** The greatest timestamp of such a marker, replaced ones too; -1 without any. */
@@ -32,6 +34,7 @@ export function emptyStats(): MemstoreStats {
   return {
     cellCount: 0,
     cellBytes: 0,
+    editBytesMax: 0,
     deleteCount: 0,
     newestMarkerMs: -1,
     hasVersionMarker: false,
@@ -51,6 +54,7 @@ export function emptyStats(): MemstoreStats {
 export function countEdit(stats: MemstoreStats, probe: Probe, cells: number, bytes: number): void {
   stats.cellCount += cells;
   stats.cellBytes += bytes;
+  if (bytes > stats.editBytesMax) stats.editBytesMax = bytes;
   const { writeHigh, writeLow, timestampHigh, timestampLow } = probe;
   if (probe.type !== TYPE_PUT) {
     stats.deleteCount += cells;
