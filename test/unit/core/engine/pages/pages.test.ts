@@ -1,6 +1,6 @@
 /** When a store has pages, what keeps and what ends them, and what they may take of the cache. */
 import * as hooks from 'vitest';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { codecs, declareTable, required } from '../../../../../src/index.ts';
 import { ttlTags } from '../../../../../src/base/mutation/tags.ts';
 import type { EmbeddedConnection } from '../../../../../src/core/engine/index.ts';
@@ -258,6 +258,14 @@ describe('a count through an index', () => {
     const store = await proven();
     await store.table.raw.delete(keyOf(3), { columns: ['d:name'] });
     expect(await countOf(store)).toEqual([ROWS / 10 - 1, false]);
+  });
+
+  test('lets an overdue event loop run', async () => {
+    const store = await proven();
+    const overdueYield = vi.fn(() => Promise.resolve());
+    store.db.engine.env.timers.overdueYield = overdueYield;
+    expect(await countOf(store)).toEqual([ROWS / 10, true]);
+    expect(overdueYield).toHaveBeenCalled();
   });
 
   test('notices an expiry that no write announces', async () => {
