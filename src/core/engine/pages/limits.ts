@@ -6,8 +6,8 @@ export const PAGE_ROWS: number = CHECKED ? 4 : 256;
 export const PAGE_BYTES: number = 30 * 1024;
 /** A scan goes from a page to the scanner and back in the time of about so many rows. */
 export const PAGE_ROWS_MIN: number = CHECKED ? 1 : 16;
-/** The scanner reads larger rows, for which a page would save little. */
-export const ROW_BYTES_MAX: number = 2 * 1024;
+/** The scanner reads larger rows, for which a page would save little, and double their memory. */
+export const ROW_BYTES_MAX = 1024;
 /** A table with a lower limit on its rows may refuse one that fits a page. */
 export const ROW_LIMIT_MIN: number = 256 * 1024;
 /** Each row has two bytes for each column, also for an absent one. */
