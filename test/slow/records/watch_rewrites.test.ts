@@ -123,8 +123,9 @@ test('rewrites read no row that was only overwritten or deleted, also amid write
     .then(write);
   await install();
   await db.engine.watches.of('t').checks.settled;
-  // Only a check gives the read timestamp.
-  expect(getIn.mock.calls.filter(([, , , { families }, at]) => at && families)).toEqual([]);
+  // A check reads a whole family, and the watch only its columns.
+  const isCheck = ({ families }) => families?.some(({ qualifiers }) => qualifiers === null);
+  expect(getIn.mock.calls.map((call) => call[3]).filter(isCheck)).toEqual([]);
 });
 
 test('a value expires while the install that drops the one beneath is not yet visible', async () => {
