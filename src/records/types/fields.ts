@@ -2,7 +2,8 @@
 import { toError } from '../../io/index.ts';
 import { IllegalArgumentException } from '../../base/model/errors.ts';
 import { toValueBytes } from '../../base/model/values.ts';
-import { isCodec, type Codec } from '../../base/model/saved_types/codecs.ts';
+import type { TemporalInstant } from '../../base/model/temporal.ts';
+import { inputOf, isCodec, type Codec } from '../../base/model/saved_types/codecs.ts';
 
 /** A field that every record has, as {@link required} returns it. */
 export interface RequiredField<T> {
@@ -38,6 +39,18 @@ export type EntryOf<F> = F extends Codec<infer T> ? T : F extends FieldRule<infe
 /** The type of a field in a record. */
 export type ValueOfField<F> = F extends MapField<infer T> ? Record<string, T> : EntryOf<F>;
 
+/** A value as a call takes it: a `Temporal.Instant` may stand for a `Date`. */
+export type ValueInput<T> = T | (T extends Date ? TemporalInstant : never);
+
+/** A key as a call takes it: a `Temporal.Instant` may stand for a part that is a `Date`. */
+export type KeyInput<K> =
+  | K
+  | (K extends readonly unknown[] ? { readonly [I in keyof K]: ValueInput<K[I]> } : never);
+
+/** The type of a field in a write. */
+export type InputOfField<F> =
+  F extends MapField<infer T> ? Record<string, ValueInput<T>> : ValueInput<EntryOf<F>>;
+
 /** The names of the fields of `C` that are of the kind `Kind`. */
 export type NamesOf<C, Kind> = { [N in keyof C]: C[N] extends Kind ? N : never }[keyof C];
 
@@ -63,10 +76,11 @@ export function required<T>(codec: Codec<T>): RequiredField<T> {
  * Declares a field that has `value` in the records that lack it. Throws IllegalArgumentException
  * unless it gets a plain codec and a value of its type.
  */
-export function withDefault<T>(codec: Codec<T>, value: NoInfer<T>): DefaultField<T> {
+export function withDefault<T>(codec: Codec<T>, value: NoInfer<ValueInput<T>>): DefaultField<T> {
   checked(codec, 'withDefault');
   try {
-    return { kind: 'default', codec, bytes: Buffer.from(toValueBytes(codec.encode(value))) };
+    const bytes = Buffer.from(toValueBytes(codec.encode(inputOf(codec, value) as T)));
+    return { kind: 'default', codec, bytes };
   } catch (cause) {
     const text = `Cannot encode a default: ${toError(cause).message}`;
     throw new IllegalArgumentException(text, { cause });

@@ -1,5 +1,5 @@
 /** The public types of indexes. `C` stands for a table's fields, and `I` for its indexes. */
-import type { EntryOf, FieldRule, NamesOf, RequiredField } from './fields.ts';
+import type { EntryOf, FieldRule, KeyInput, NamesOf, RequiredField } from './fields.ts';
 import type { KeyPrefix } from './ordered_key.ts';
 import type { AsOf } from '../../base/model/requests.ts';
 import type { WhereOption } from './query_types.ts';
@@ -45,15 +45,16 @@ export interface IndexReadOptions<C> extends WhereOption<C> {
  * A range of an index. Each bound is the first of its values `V`, and includes or excludes all
  * records that begin with them. A record that lacks a field of a bound or of the prefix is left out.
  */
-export interface IndexScanOptions<C, V> extends IndexReadOptions<C>, ValueBounds<KeyPrefix<V>> {
+export interface IndexScanOptions<C, V>
+  extends IndexReadOptions<C>, ValueBounds<KeyPrefix<KeyInput<V>>> {
   /** The leading values that every record must have. */
-  readonly prefix?: KeyPrefix<V>;
+  readonly prefix?: KeyPrefix<KeyInput<V>>;
   /** The values at which the read starts. Default: the first record. */
-  readonly start?: KeyPrefix<V>;
+  readonly start?: KeyPrefix<KeyInput<V>>;
   /** Whether the records that begin with `start` are returned. Default true. */
   readonly startInclusive?: boolean;
   /** The values at which the read stops. Default: after the last record. */
-  readonly stop?: KeyPrefix<V>;
+  readonly stop?: KeyPrefix<KeyInput<V>>;
   /** Whether the records that begin with `stop` are returned. Default false. */
   readonly stopInclusive?: boolean;
   /** Reads against the order of the index, so that `start` is the upper end. Default false. */

@@ -1,6 +1,7 @@
 /** The public types of `where`, `select`, `history` and `watch`. `C` stands for a table's fields. */
 import type { ReadOptions } from '../../base/model/requests.ts';
-import type { EntryOf, MapField, NamesOf } from './fields.ts';
+import type { TemporalInstant } from '../../base/model/temporal.ts';
+import type { EntryOf, MapField, NamesOf, ValueInput } from './fields.ts';
 
 /** The comparisons that need an order. */
 interface Range<T> {
@@ -17,27 +18,31 @@ interface Range<T> {
 /** The tests of one value, which must all hold. An absent value passes only `exists: false`. */
 export type Comparisons<T> = {
   /** The value must equal this one. */
-  readonly eq?: T;
+  readonly eq?: ValueInput<T>;
   /** The value must be present and differ from this one. */
-  readonly ne?: T;
+  readonly ne?: ValueInput<T>;
   /** The value must equal one of these. */
-  readonly in?: readonly T[];
+  readonly in?: readonly ValueInput<T>[];
   /** Whether the value must be present or absent. */
   readonly exists?: boolean;
 } & ([T] extends [string | Uint8Array]
   ? Range<T> & { readonly prefix?: T }
-  : [T] extends [number | bigint | Date]
-    ? Range<T>
+  : [T] extends [number | bigint | Date | TemporalInstant]
+    ? Range<ValueInput<T>>
     : unknown);
 
 /** A value that stands for its own `eq`. A plain object always holds comparisons instead. */
-type Bare<T> = T extends readonly unknown[] | Date | Uint8Array ? T : T extends object ? never : T;
+type Bare<T> = T extends readonly unknown[] | Date | TemporalInstant | Uint8Array
+  ? T
+  : T extends object
+    ? never
+    : T;
 
 /**
  * The condition on one field, or on one key of a map. A value stands for its own `eq`, but a plain
  * object always holds comparisons.
  */
-export type FieldCondition<T> = Bare<T> | Comparisons<T>;
+export type FieldCondition<T> = Bare<ValueInput<T>> | Comparisons<T>;
 
 /** Conditions by field, which must all hold. A map has conditions by key. */
 export type Where<C> = {

@@ -1,6 +1,7 @@
 /** The type of a typed table's reads. `typed_api.ts` explains the type parameters. */
 import type { SnapshotTable } from '../../base/model/connection_api.ts';
 import type { Bytes, ReadOptions } from '../../base/model/requests.ts';
+import type { KeyInput } from './fields.ts';
 import type {
   FieldVersion,
   HistoryOptions,
@@ -41,7 +42,7 @@ export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
    * ```
    */
   get<S extends Selection<C> = undefined, Q extends Columns = undefined>(
-    row: K,
+    row: KeyInput<K>,
     options?: Projected<ReadOptions, S, Q>,
   ): Promise<Read<C, R, S, Q> | null>;
   /**
@@ -54,7 +55,7 @@ export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
    * ```
    */
   getMany<S extends Selection<C> = undefined, Q extends Columns = undefined>(
-    rows: readonly K[],
+    rows: readonly KeyInput<K>[],
     options?: Projected<ReadOptions, S, Q>,
   ): Promise<(Read<C, R, S, Q> | null)[]>;
   /**
@@ -65,7 +66,7 @@ export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
    * console.log(await tasks.exists(['web', 9])); // false
    * ```
    */
-  exists(row: K, options?: ReadOptions): Promise<boolean>;
+  exists(row: KeyInput<K>, options?: ReadOptions): Promise<boolean>;
   /**
    * Returns when the record expires, in Unix milliseconds: Infinity if never, and null if there is no
    * such record. Throws IllegalArgumentException unless the table has `expiry: 'record'`.
@@ -79,7 +80,7 @@ export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
    * console.log(Math.round((deadline - Date.now()) / 3_600_000)); // 1
    * ```
    */
-  deadline(row: K): Promise<number | null>;
+  deadline(row: KeyInput<K>): Promise<number | null>;
   /**
    * Returns the stored versions of a field, or of one key of a map, newest first.
    *
@@ -91,7 +92,7 @@ export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
    * ```
    */
   history<N extends ValueName<C>>(
-    row: K,
+    row: KeyInput<K>,
     name: N,
     options?: HistoryOptions,
   ): Promise<FieldVersion<NamedValue<C, N>>[]>;

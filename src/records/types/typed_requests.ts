@@ -12,7 +12,8 @@ import type {
   ScanOptions,
 } from '../../base/model/requests.ts';
 import type { Codec } from '../../base/model/saved_types/codecs.ts';
-import type { MapField, NamesOf, RecordOf, RequiredField, ValueOfField } from './fields.ts';
+import type { InputOfField, KeyInput, MapField, NamesOf } from './fields.ts';
+import type { RecordOf, RequiredField, ValueOfField } from './fields.ts';
 import type { KeyPrefix } from './ordered_key.ts';
 import type { FieldName, Projection, SelectOption, Selected } from './query_types.ts';
 import type { Selection, WhereOption } from './query_types.ts';
@@ -26,11 +27,13 @@ export type RowOf<C> = {
 };
 
 /** The values of a write. One that is undefined counts as left out. */
-export type ValuesOf<C> = { [N in keyof C]?: RowOf<C>[N] | undefined };
+export type ValuesOf<C> = { [N in keyof C]?: RowOf<C>[N] | InputOfField<C[N]> | undefined };
 
 /** The values of a put, which must have the required fields. */
 export type PutValues<C, R> = R extends true
-  ? ValuesOf<C> & { [N in NamesOf<C, RequiredField<unknown>>]: ValueOfField<C[N]> }
+  ? ValuesOf<C> & {
+      [N in NamesOf<C, RequiredField<unknown>>]: ValueOfField<C[N]> | InputOfField<C[N]>;
+    }
   : ValuesOf<C>;
 
 /** The option `columns`, if a read has it. */
@@ -67,7 +70,7 @@ type Bound = 'prefix' | 'start' | 'stop';
  * includes or excludes all rows that begin with them.
  */
 export type WithKeyBounds<Options, K> = Omit<Options, Bound> & {
-  readonly [B in Bound]?: KeyPrefix<K>;
+  readonly [B in Bound]?: KeyPrefix<KeyInput<K>>;
 };
 /**
  * The bounds of a range by value, in place of `start` and `stop`. They select the same records in any
@@ -88,7 +91,7 @@ export interface ValueBounds<B> {
  * than the key includes or excludes all rows that begin with them.
  */
 export type TypedScanOptions<K = Bytes> = WithKeyBounds<Omit<ScanOptions, 'batch' | 'raw'>, K> &
-  ValueBounds<KeyPrefix<K>>;
+  ValueBounds<KeyPrefix<KeyInput<K>>>;
 
 /** The options of a page: those of a scan, and a position in its range. */
 export type PageOptions<K = Bytes> = Omit<TypedScanOptions<K>, 'limit'> & {
@@ -112,11 +115,11 @@ export type WatchOptions<C, K = Bytes, S = Selection<C>> = WithKeyBounds<
   Pick<ScanOptions, 'startInclusive' | 'stopInclusive'>,
   K
 > &
-  ValueBounds<KeyPrefix<K>> &
+  ValueBounds<KeyPrefix<KeyInput<K>>> &
   WhereOption<C> &
   SelectOption<S> & {
     /** The one record to watch, instead of a range. */
-    readonly row?: K;
+    readonly row?: KeyInput<K>;
     /** Ends the watch, without an error. */
     readonly signal?: AbortSignal | undefined;
   };
@@ -164,21 +167,21 @@ export interface UpdateOptions<Name = string> extends Omit<MutationOptions, 'ts'
 
 /** An operation of a typed table's batch. */
 export type TypedOperation<C, K = Bytes, R = false> =
-  | { readonly put: K; readonly values: PutValues<C, R>; readonly options?: PutOptions }
+  | { readonly put: KeyInput<K>; readonly values: PutValues<C, R>; readonly options?: PutOptions }
   | {
-      readonly update: K;
+      readonly update: KeyInput<K>;
       readonly values: ValuesOf<C>;
       readonly options?: UpdateOptions<RemovableName<C, R>>;
     }
   | {
-      readonly replace: K;
+      readonly replace: KeyInput<K>;
       readonly values: PutValues<C, R>;
       readonly options?: TypedReplaceOptions;
     }
-  | { readonly delete: K; readonly spec?: TypedDeleteSpec<C, R> }
-  | { readonly get: K; readonly options?: Projected<ReadOptions, Selection<C>, Columns> }
+  | { readonly delete: KeyInput<K>; readonly spec?: TypedDeleteSpec<C, R> }
+  | { readonly get: KeyInput<K>; readonly options?: Projected<ReadOptions, Selection<C>, Columns> }
   | {
-      readonly increment: K;
+      readonly increment: KeyInput<K>;
       readonly amounts: Partial<AmountsOf<C, keyof C>>;
       readonly options?: CounterOptions;
     };
@@ -195,7 +198,7 @@ export type TypedMutation<C, K = Bytes, R = false> = Exclude<
  */
 export interface RecordCondition<C, K = Bytes> extends WhereOption<C> {
   /** The key of the record that is tested. */
-  readonly row: K;
+  readonly row: KeyInput<K>;
   /**
    * False takes no `where`. It needs a declared table without a `ttl`, and a field that this has always
    * required and whose value is never empty, such as a number or a date. Default true.

@@ -4,6 +4,7 @@
  */
 import type { GroupTransaction } from '../../base/model/table_api.ts';
 import type { Bytes, PutOptions, ReadOptions } from '../../base/model/requests.ts';
+import type { KeyInput } from './fields.ts';
 import type { FieldVersion, HistoryOptions, NamedValue } from './query_types.ts';
 import type { Selection, ValueName, WhereOption } from './query_types.ts';
 import type { TypedReader } from './typed_reader.ts';
@@ -39,7 +40,7 @@ export interface TypedTransaction<
    * ```
    */
   get<S extends Selection<C> = undefined, Q extends Columns = undefined>(
-    row: K,
+    row: KeyInput<K>,
     options?: Projected<ReadOptions, S, Q>,
   ): Promise<Read<C, R, S, Q> | null>;
   /**
@@ -54,7 +55,7 @@ export interface TypedTransaction<
    * ```
    */
   getMany<S extends Selection<C> = undefined, Q extends Columns = undefined>(
-    rows: readonly K[],
+    rows: readonly KeyInput<K>[],
     options?: Projected<ReadOptions, S, Q>,
   ): Promise<(Read<C, R, S, Q> | null)[]>;
   /**
@@ -67,7 +68,7 @@ export interface TypedTransaction<
    * });
    * ```
    */
-  exists(row: K, options?: ReadOptions): Promise<boolean>;
+  exists(row: KeyInput<K>, options?: ReadOptions): Promise<boolean>;
   /**
    * Returns when the record expires, in Unix milliseconds: Infinity if never, and null if there is no
    * such record. Throws IllegalArgumentException unless the table has `expiry: 'record'`.
@@ -83,7 +84,7 @@ export interface TypedTransaction<
    * });
    * ```
    */
-  deadline(row: K): Promise<number | null>;
+  deadline(row: KeyInput<K>): Promise<number | null>;
   /**
    * Returns the versions of a field, or of one key of a map, newest first.
    *
@@ -98,7 +99,7 @@ export interface TypedTransaction<
    * ```
    */
   history<N extends ValueName<C>>(
-    row: K,
+    row: KeyInput<K>,
     name: N,
     options?: HistoryOptions,
   ): Promise<FieldVersion<NamedValue<C, N>>[]>;
@@ -155,7 +156,7 @@ export interface TypedTransaction<
    * });
    * ```
    */
-  put(row: K, values: PutValues<C, R>, options?: PutOptions): void;
+  put(row: KeyInput<K>, values: PutValues<C, R>, options?: PutOptions): void;
   /**
    * Writes some fields of a record at the commit, and removes those of `options.remove`. Throws
    * RecordNotFoundException if there is no such record.
@@ -169,7 +170,11 @@ export interface TypedTransaction<
    * console.log(task); // { title: 'Add search', owner: 'bo' }
    * ```
    */
-  update(row: K, values: ValuesOf<C>, options?: UpdateOptions<RemovableName<C, R>>): Promise<void>;
+  update(
+    row: KeyInput<K>,
+    values: ValuesOf<C>,
+    options?: UpdateOptions<RemovableName<C, R>>,
+  ): Promise<void>;
   /**
    * Makes `values`, which must include the required fields, the whole record at the commit.
    * Undeclared columns stay as they are.
@@ -183,7 +188,7 @@ export interface TypedTransaction<
    * console.log(await tasks.get(['web', 1])); // { title: 'Fix login' }
    * ```
    */
-  replace(row: K, values: PutValues<C, R>, options?: TypedReplaceOptions): void;
+  replace(row: KeyInput<K>, values: PutValues<C, R>, options?: TypedReplaceOptions): void;
   /**
    * Adds a delete to the transaction: of the whole row, with its undeclared columns, or only of what
    * `spec` names.
@@ -196,7 +201,7 @@ export interface TypedTransaction<
    * console.log(await tasks.exists(['web', 2])); // false
    * ```
    */
-  delete(row: K, spec?: TypedDeleteSpec<C, R>): void;
+  delete(row: KeyInput<K>, spec?: TypedDeleteSpec<C, R>): void;
   /**
    * Adds to fields of `codecs.long`, or to keys of a map as in `{ map: { key: 1 } }`, and returns
    * their sums. An absent value counts as 0. In a table with required fields, it throws
@@ -212,7 +217,7 @@ export interface TypedTransaction<
    * ```
    */
   increment<N extends keyof C>(
-    row: K,
+    row: KeyInput<K>,
     amounts: AmountsOf<C, N>,
     options?: CounterOptions,
   ): Promise<SumsOf<C, N, R>>;

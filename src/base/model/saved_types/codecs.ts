@@ -5,6 +5,7 @@ import type { FieldType } from './attribute.ts';
 import { toValueType } from './save.ts';
 import { booleanBytes, decodeValue, numberBytes, type ValueType } from './values.ts';
 import { IllegalArgumentException } from '../errors.ts';
+import { fromInstant, temporalTypeOf } from '../temporal.ts';
 import { shown, toValueBytes } from '../values.ts';
 import { decodeMsgpack, encodeJson, encodeMsgpack } from './documents.ts';
 
@@ -29,6 +30,7 @@ function refuse(value: unknown, type: string): never {
   if (type === 'int' && Number.isInteger(value)) {
     remedy = `, whose range is ${-(2 ** 31)} to ${2 ** 31 - 1}: use the type long`;
   }
+  if (type === 'date' && temporalTypeOf(value)) remedy = ': give a Date or a Temporal.Instant';
   throw new IllegalArgumentException(`${shown(value)} is not of type ${type}${remedy}`);
 }
 
@@ -55,7 +57,8 @@ function decodeText(bytes: Uint8Array): string {
   throw new RangeError('the value is not UTF-8: read it with codecs.bytes');
 }
 
-function encodeDate(value: Date): Uint8Array {
+function encodeDate(given: Date): Uint8Array {
+  const value = fromInstant(given);
   if (!types.isDate(value)) refuse(value, 'date');
   if (Number.isNaN(value.getTime())) throw new IllegalArgumentException('the Date is invalid');
   return toValueBytes(BigInt(value.getTime()));
@@ -78,7 +81,7 @@ export interface Codecs {
   readonly long: Codec<bigint>;
   readonly double: Codec<number>;
   readonly boolean: Codec<boolean>;
-  /** Unix milliseconds, in the form of `long`. */
+  /** Unix milliseconds, in the form of `long`. A table also takes a `Temporal.Instant` for it. */
   readonly date: Codec<Date>;
   /** Returns a codec that stores values as JSON text. Stored values are not checked against `T`. */
   json<T = unknown>(): Codec<T>;
@@ -145,6 +148,10 @@ export function builtInTypeOf(codec: Codec<unknown>): FieldType | null {
   return null;
 }
 
+/** Returns a value as its codec takes it: a program's wrapper of `codecs.date` expects a Date. */
+export const inputOf = (codec: Codec<unknown>, value: unknown): unknown =>
+  codec.decode === decodeDate ? fromInstant(value) : value;
+
 /**
  * Returns the bytes of the cells that equal a value: as it is given, and as a wrapped codec encodes
  * it. Stored values may be older than the wrapper. Throws only if both codecs refuse the value.
@@ -155,7 +162,7 @@ export function encodingsOf(codec: Codec<unknown>, value: unknown): Uint8Array[]
   let refusal: unknown;
   for (const one of builtIn.encode === codec.encode ? [builtIn] : [builtIn, codec]) {
     try {
-      const bytes = Buffer.from(toValueBytes(one.encode(value)));
+      const bytes = Buffer.from(toValueBytes(one.encode(inputOf(one, value))));
       if (found[0]?.equals(bytes) !== true) found.push(bytes);
     } catch (error) {
       refusal ??= error;

@@ -7,7 +7,7 @@ import type { ReadSpec } from '../read_spec.ts';
 import type { Bytes, Condition, Value, Values } from '../requests.ts';
 import { splitColumn, type Result } from '../result.ts';
 import { toValueBytes } from '../values.ts';
-import { codecs, type Codec } from './codecs.ts';
+import { codecs, inputOf, type Codec } from './codecs.ts';
 import { formOf } from './in_place.ts';
 import type { Form } from './in_place.ts';
 
@@ -163,7 +163,7 @@ export function encodeWithCodec(
   value: unknown,
 ): Value {
   try {
-    const encoded = codec.encode(value);
+    const encoded = codec.encode(inputOf(codec, value));
     const bytes = toValueBytes(encoded);
     // The codec may reuse its buffer for the next column or row, before the table has copied it.
     return bytes === encoded ? Buffer.from(bytes) : bytes;
