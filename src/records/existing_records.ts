@@ -45,7 +45,8 @@ export function withoutCreation<T extends PortableTable>(table: T, records: Reco
       : table.batch(all, ALL_OUTCOMES));
     return outcomes.map((outcome, i) => refusing(createdRow(all[i]!), outcome));
   };
-  const batch: PortableTable['batch'] = (all, options) => batchWith(options, () => runAll(all));
+  const batch: PortableTable['batch'] = (all, options) =>
+    batchWith(options, () => runAll([...all]));
   const run = async (operation: Operation): Promise<Done> => doneOf(await runAll([operation]));
   return overriding<PortableTable>(table, { ...writesThrough(run), batch }) as T;
 }

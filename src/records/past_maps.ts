@@ -7,7 +7,8 @@ import { StoreException, overriding } from '../io/index.ts';
 import { copyArgument } from '../base/model/argument_copy.ts';
 import { ALL_OUTCOMES, failed } from '../base/model/conveniences.ts';
 import { normalizeScan, splitColumn } from '../base/model/index.ts';
-import type { ReadOptions, Result, ScanOptions, Scanner, Table } from '../base/model/index.ts';
+import type { Bytes, Operation, ReadOptions, Result } from '../base/model/index.ts';
+import type { ScanOptions, Scanner, Table } from '../base/model/index.ts';
 import { Groups } from './types/groups.ts';
 import { PagedScanner } from '../base/calls/scanner.ts';
 import type { RecordSchema } from './record_schema.ts';
@@ -58,7 +59,7 @@ export function withLaterMapsEmpty(table: OwnTable, { maps }: RecordSchema): Own
   return overriding(table, {
     backend: backend.fold === undefined ? backend : overriding(backend, { fold }),
     get,
-    async batch(operations) {
+    async batch(operations: readonly Operation[]) {
       const gets = operations.map((one) =>
         'get' in one && !isPresent(one.options) ? copyArgument(one) : null,
       );
@@ -73,7 +74,7 @@ export function withLaterMapsEmpty(table: OwnTable, { maps }: RecordSchema): Own
       return outcomes;
     },
     exists: (row, options) => read(row, options, table.exists.bind(table), () => false),
-    getMany: (rows, options) =>
+    getMany: (rows: readonly Bytes[], options) =>
       read(rows, options, table.getMany.bind(table), (all) => all.map(() => null)),
     count: (options) =>
       read(

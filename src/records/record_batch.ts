@@ -8,7 +8,7 @@ import { IllegalArgumentException, checkOptionNames, requireObject } from '../ba
 import type { Bytes, Mutation, Operation, OperationOutcome } from '../base/model/index.ts';
 import type { ColumnCodecs } from './types/index.ts';
 import { RecordNotFoundException, requireArray } from '../base/model/index.ts';
-import { toRow } from '../base/model/index.ts';
+import { toItems, toRow } from '../base/model/index.ts';
 import type { CheckedCall, MutateRowsResult, RowCondition } from '../base/model/index.ts';
 import type { Result } from '../base/model/index.ts';
 import type { TypedOperation, TypedOutcome } from './types/index.ts';
@@ -28,11 +28,11 @@ const LISTED_MAX = 5;
 export async function runBatch(
   table: OwnTable,
   records: Records,
-  operations: readonly TypedOperation<ColumnCodecs, unknown>[],
+  operations: Iterable<TypedOperation<ColumnCodecs, unknown>>,
   send: (operations: Operation[]) => Promise<OperationOutcome[]>,
 ): Promise<TypedOutcome<ColumnCodecs>[]> {
   const all = await sendBatch(
-    operations,
+    toItems(operations, 'operations'),
     (one) => toStep(one, table, records),
     async (steps) => {
       const outcomes = await send(steps.map(({ operation }) => operation));

@@ -7,13 +7,7 @@ import { boundOfParts, type BoundSides } from '../base/model/saved_types/key_par
 import { IllegalArgumentException } from '../base/model/errors.ts';
 import { prepareColumns } from '../base/model/read_spec.ts';
 import type { Bytes, ScanOptions } from '../base/model/requests.ts';
-import {
-  closest,
-  requireArray,
-  requireObject,
-  shown,
-  toArgumentBytes,
-} from '../base/model/values.ts';
+import { closest, requireObject, shown, toArgumentBytes, toItems } from '../base/model/values.ts';
 import { fieldTypeOf, isCodec, type Codec } from '../base/model/saved_types/codecs.ts';
 import { isFieldRule, type FieldRule, type Fields } from './types/fields.ts';
 import type { OrderedKey } from './types/ordered_key.ts';
@@ -185,9 +179,8 @@ export class RecordSchema {
     }
   }
 
-  rows(keys: readonly unknown[]): Bytes[] {
-    requireArray(keys, 'rows');
-    return Array.from(keys, (key) => this.row(key));
+  rows(keys: Iterable<unknown>): Bytes[] {
+    return Array.from(toItems(keys, 'rows'), (key) => this.row(key));
   }
 
   /**

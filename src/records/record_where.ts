@@ -1,5 +1,5 @@
 /** Checks the option `where` of a typed read, and turns it into HBase's filters. */
-import { isDeepStrictEqual } from 'node:util';
+import { isDeepStrictEqual, types } from 'node:util';
 import { toError } from '../io/index.ts';
 import {
   BUILT_IN_CODECS,
@@ -7,7 +7,6 @@ import {
   builtInTypeOf,
   closest,
   rangesOf,
-  requireArray,
   shown,
   shownTypeOf,
   toValueBytes,
@@ -111,7 +110,8 @@ function testOf(
   }
   if (name === 'eq' || name === 'ne' || name === 'in') {
     const given = name === 'in' ? operand : [operand];
-    requireArray(given, 'in');
+    if (!Array.isArray(given) && !types.isSet(given))
+      throw new RangeError(`in must be an array or a Set, not ${shown(given)}`);
     const values = Array.from(given, defined).flatMap((one) => encodingsOf(field.codec, one));
     const keeps = documentTest(table, part, type, codec, values);
     if (keeps !== null) return within(ANY_VALUE, (result) => keeps(result) !== (name === 'ne'));

@@ -6,8 +6,8 @@ import {
   SnapshotTooOld,
   normalizeRead,
   normalizeScan,
-  requireArray,
   shown,
+  toItems,
 } from '../model/index.ts';
 import type {
   AsOf,
@@ -66,9 +66,8 @@ export function refuseUnsetPrefix(options: { readonly prefix?: unknown }): void 
 }
 
 /** Returns copies of the rows of `getMany`. */
-export function toRows(rows: readonly Bytes[]): Uint8Array[] {
-  requireArray(rows, 'rows');
-  return Array.from(rows, ownRow);
+export function toRows(rows: Iterable<Bytes>): Uint8Array[] {
+  return Array.from(toItems(rows, 'rows'), ownRow);
 }
 
 /** Returns the argument of `explain`, whose options are still to be checked. */

@@ -51,7 +51,10 @@ export interface PortableTable {
   /** Returns the row's visible cells, or null if it has none. */
   get(row: Bytes, options?: PortableReadOptions): Promise<Result | null>;
   /** Returns a result or null for each row, in the order of `rows`. */
-  getMany(rows: readonly Bytes[], options?: PortableReadOptions): Promise<(Result | null)[]>;
+  getMany(
+    rows: Iterable<Bytes> & object,
+    options?: PortableReadOptions,
+  ): Promise<(Result | null)[]>;
   /** Returns whether `get` with these options would return a result. */
   exists(row: Bytes, options?: PortableReadOptions): Promise<boolean>;
   /** Deletes the row, or the parts that `spec` names. See {@link Table.delete}. */
@@ -63,7 +66,7 @@ export interface PortableTable {
   /** Returns the number of rows that this scan would return. */
   count(options?: PortableScanOptions): Promise<number>;
   /** Runs operations independently and returns an outcome for each. See {@link Table.batch}. */
-  batch(operations: readonly Operation[], options?: BatchOptions): Promise<OperationOutcome[]>;
+  batch(operations: Iterable<Operation>, options?: BatchOptions): Promise<OperationOutcome[]>;
   /** Applies mutations of one row atomically. See {@link Table.mutateRow}. */
   mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<WithOptionalTso<MutationResult>>;
   /** Applies mutations to rows of one region atomically. See {@link Table.mutateRows}. */
@@ -305,7 +308,7 @@ export interface Table extends PortableTable {
    * console.log(rows.map((row) => row?.text('d:city'))); // [ 'Oslo', undefined ]
    * ```
    */
-  getMany(rows: readonly Bytes[], options?: ReadOptions): Promise<(Result | null)[]>;
+  getMany(rows: Iterable<Bytes> & object, options?: ReadOptions): Promise<(Result | null)[]>;
   /**
    * Returns whether `get` with these options would return a result.
    *
@@ -386,7 +389,7 @@ export interface Table extends PortableTable {
    * console.log(outcomes.map(({ ok }) => ok)); // [ true, false, true ]
    * ```
    */
-  batch(operations: readonly Operation[], options?: BatchOptions): Promise<OperationOutcome[]>;
+  batch(operations: Iterable<Operation>, options?: BatchOptions): Promise<OperationOutcome[]>;
   /**
    * Applies mutations of one row atomically. Returns the TSO and the cells of increments and
    * appends.

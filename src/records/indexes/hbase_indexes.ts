@@ -124,7 +124,7 @@ export function withMaintainedWrites<T extends PortableTable>(
     return known.writeOrder.run(mapKeyOf(request.row), () => withCurrent(known, attempt));
   };
   const batch: PortableTable['batch'] = (operations, options) =>
-    batchWith(options, () => Promise.all(operations.map((one) => run(one).catch(failed))));
+    batchWith(options, () => Promise.all(Array.from(operations, (one) => run(one).catch(failed))));
   const writes: Partial<PortableTable> = {
     ...writesThrough(run),
     batch,

@@ -22,7 +22,7 @@ export type Comparisons<T> = {
   /** The value must be present and differ from this one. */
   readonly ne?: ValueInput<T>;
   /** The value must equal one of these. */
-  readonly in?: readonly ValueInput<T>[];
+  readonly in?: readonly ValueInput<T>[] | ReadonlySet<ValueInput<T>>;
   /** Whether the value must be present or absent. */
   readonly exists?: boolean;
 } & ([T] extends [string | Uint8Array]

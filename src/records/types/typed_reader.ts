@@ -55,7 +55,7 @@ export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
    * ```
    */
   getMany<S extends Selection<C> = undefined, Q extends Columns = undefined>(
-    rows: readonly KeyInput<K>[],
+    rows: Iterable<KeyInput<K>> & object,
     options?: Projected<ReadOptions, S, Q>,
   ): Promise<(Read<C, R, S, Q> | null)[]>;
   /**

@@ -57,8 +57,8 @@ export interface TypedRow<C, K = Bytes, V = RowOf<C>> {
   readonly values: V;
 }
 
-/** The rows of a scan. Leaving a `for await` loop closes it. */
-export interface TypedScan<Row> extends AsyncIterable<Row> {
+/** The rows of a scan. Leaving a `for await` loop or an `await using` block closes it. */
+export interface TypedScan<Row> extends AsyncIterable<Row>, AsyncDisposable {
   /** Returns all remaining rows, and closes the scan. */
   toArray(): Promise<Row[]>;
 }

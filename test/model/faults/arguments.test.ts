@@ -549,12 +549,12 @@ describe('several mutations', () => {
     {
       name: 'a batch of null',
       call: (t) => t.batch(null),
-      text: 'operations must be an array, not null',
+      text: 'operations must be an array or another iterable, not null',
     },
     {
       name: 'rows of getMany null',
       call: (t) => t.getMany(null),
-      text: 'rows must be an array, not null',
+      text: 'rows must be an array or another iterable, not null',
     },
   ])('$name', check);
 
