@@ -53,6 +53,7 @@ export async function checkDeclaration(
   const saved = readSavedTypes(described);
   const types = schema.types();
   checkKey(table.name, saved, types.key);
+  checkPartNames(table.name, saved.key?.partNames ?? [], types.partNames);
   const families = described.families.map(({ name }) => name);
   const hasFamily = ({ kind, name }: Field): boolean => kind !== 'map' || families.includes(name);
   const added = [...schema.fields.values()].filter(
@@ -99,6 +100,16 @@ function checkKey(table: string, saved: SavedTypes, key: readonly KeyPart[]): vo
   throw refusal(
     table,
     `its key is ${was}, not ${is}. To migrate, declare a table of another name, copy the records, and drop this one`,
+  );
+}
+
+/** Parts of one type may be swapped by mistake, which only their names can show. */
+function checkPartNames(table: string, saved: readonly string[], names: readonly string[]): void {
+  const moved = names.find((name, i) => saved.includes(name) && saved[i] !== name);
+  if (moved === undefined) return;
+  throw refusal(
+    table,
+    `${moved} is part ${saved.indexOf(moved) + 1} of its key, not part ${names.indexOf(moved) + 1}. Give the parts in their saved order: ${saved.join(', ')}`,
   );
 }
 

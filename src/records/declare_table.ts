@@ -123,8 +123,9 @@ const NO_SETTINGS = { attributes: {}, configuration: {} };
  * Returns a typed table, and creates it if it is absent, ready for transactions on the first part of
  * its key. It saves the types in the table, adds new fields, and builds new indexes. Several
  * processes may call it at once. Throws IllegalArgumentException if the key, a codec or an index
- * differs from the saved one or a record lacks a newly required field, or the table's `ttl` is
- * omitted, DuplicateValueException if the records do not fit a new unique index,
+ * differs from the saved one, a saved name of a part has moved, a record lacks a newly required
+ * field, or the table's `ttl` is omitted,
+ * DuplicateValueException if the records do not fit a new unique index,
  * NoSuchColumnFamilyException if an existing table lacks the family, and as `createTable` does.
  *
  * @example

@@ -3,14 +3,19 @@ import { toUtf8 } from '../base/cell/index.ts';
 import { toError } from '../io/index.ts';
 import { copyArgument } from '../base/model/argument_copy.ts';
 import { columnName, familyOfName, type RecordTypes } from '../base/model/saved_types/attribute.ts';
-import { boundOfParts, type BoundSides } from '../base/model/saved_types/key_parts.ts';
+import {
+  boundOfParts,
+  partFormOf,
+  type BoundSides,
+  type PartForm,
+} from '../base/model/saved_types/key_parts.ts';
 import { IllegalArgumentException } from '../base/model/errors.ts';
 import { prepareColumns } from '../base/model/read_spec.ts';
 import type { Bytes, ScanOptions } from '../base/model/requests.ts';
 import { closest, requireObject, shown, toArgumentBytes, toItems } from '../base/model/values.ts';
 import { fieldTypeOf, isCodec, type Codec } from '../base/model/saved_types/codecs.ts';
 import { isFieldRule, type FieldRule, type Fields } from './types/fields.ts';
-import type { OrderedKey } from './types/ordered_key.ts';
+import { isOrderedKey, type OrderedKey } from './types/ordered_key.ts';
 import { RecordEncoder } from '../base/model/saved_types/record_encoder.ts';
 import { RowCodec } from './types/row_codec.ts';
 import type { KeyedTable } from '../base/model/shown_keys.ts';
@@ -33,6 +38,14 @@ export interface FieldPart {
   readonly key: string | null;
   /** `family:qualifier`, or the family of a whole map. */
   readonly column: string;
+}
+
+/** One part of a table's key. */
+export interface KeyPartInfo extends PartForm {
+  /** Null if the parts have no names. */
+  readonly name: string | null;
+  readonly position: number;
+  readonly isDescending: boolean;
 }
 
 export const isWholeMap = ({ field, key }: FieldPart): boolean =>
@@ -66,6 +79,8 @@ export class RecordSchema {
   readonly codec: RowCodec;
   readonly encoder: RecordEncoder;
   readonly key: OrderedKey<unknown> | undefined;
+  /** Empty for a plain key, and for one of a program's making, whose values may not be those of its bytes. */
+  readonly keyParts: readonly KeyPartInfo[];
   /** Turns a property's name into its column's. */
   readonly #prefix: string;
   readonly #order: KeyOrder;
@@ -89,7 +104,14 @@ export class RecordSchema {
     if (key !== undefined && typeof key?.prefix !== 'function') {
       throw new IllegalArgumentException('The key of a typed table must come from orderedKey');
     }
+    const shared = all.find(({ name }) => key?.names?.includes(name));
+    if (shared !== undefined) {
+      throw new IllegalArgumentException(
+        `Table ${table} cannot have both a part of its key and a field named ${shared.name}: give the part another name`,
+      );
+    }
     this.key = key;
+    this.keyParts = isOrderedKey(key) ? describeParts(key) : [];
     this.#order = orderOf(key);
     this.table = { name: table, keyParts: key?.parts };
     this.fields = new Map(all.map((field) => [field.name, field]));
@@ -141,6 +163,11 @@ export class RecordSchema {
     return map?.kind === 'map' ? partOf(map, name.slice(map.name.length + 1)) : null;
   }
 
+  /** Returns the part of the key that this declaration gives the name; null for any other name. */
+  findKeyPart(name: unknown): KeyPartInfo | null {
+    return this.keyParts.find((part) => name !== null && part.name === name) ?? null;
+  }
+
   /** Returns the field, or the key of a map, that has this declared column. */
   partOfColumn(column: string): FieldPart {
     const single = this.fields.get(column.slice(this.#prefix.length));
@@ -151,7 +178,13 @@ export class RecordSchema {
   part(name: unknown, operation: string): FieldPart {
     const part = this.find(name);
     if (part !== null) return part;
-    const hint = typeof name === 'string' ? closest(name, this.fields.keys()) : null;
+    const names = [...this.fields.keys(), ...(this.key?.names ?? [])];
+    if (names.includes(name as string)) {
+      throw new IllegalArgumentException(
+        `Cannot ${operation} ${name as string}: it is a part of the key, and not a field`,
+      );
+    }
+    const hint = typeof name === 'string' ? closest(name, names) : null;
     const remedy = hint === null ? '' : ` (did you mean '${hint}'?)`;
     throw new IllegalArgumentException(
       `Cannot ${operation} ${typeof name === 'string' ? name : shown(name)}: the table has no such field${remedy}`,
@@ -220,6 +253,7 @@ export class RecordSchema {
       new Map(fields.map((field) => [savedNameOf(field), valueOf(field)]));
     return {
       key: this.key?.parts ?? [],
+      partNames: this.key?.names ?? [],
       fields: by(singles, ({ codec }) => fieldTypeOf(codec)),
       maps: by(this.maps, ({ codec }) => fieldTypeOf(codec)),
       required: by(singles, ({ kind }) => kind === 'required'),
@@ -227,6 +261,12 @@ export class RecordSchema {
     };
   }
 }
+
+const describeParts = ({ parts, names }: OrderedKey<unknown>): KeyPartInfo[] =>
+  parts.map((part, position) => {
+    const form = partFormOf(part)!;
+    return { ...form, name: names?.[position] ?? null, position, isDescending: form.mask !== 0 };
+  });
 
 function orderOf(key: OrderedKey<unknown> | undefined): KeyOrder {
   if (key === undefined)

@@ -24,6 +24,14 @@ const NEEDS_ANNOTATION = new Set([2531, 2532, 2533, 18047, 18048, 18049, 7006]);
 /** The end of the names of the programs that get no such allowance. */
 const STRICT = '.strict.mts';
 
+const TYPE_PROGRAMS = [
+  'generic_records',
+  'declared_records',
+  'record_mistakes',
+  'totals',
+  'named_parts',
+];
+
 const methods = readMethods();
 
 /** Returns the programs by file name. Inside the checkout, `cellardb` resolves by its `exports`. */
@@ -59,7 +67,7 @@ test(
     const withCode = PAGES.filter((page) => /^```[jt]s$/m.test(textOf(page)));
     expect(withCode).toContain('README.md');
     expect([...pages]).toEqual(withCode.map((page) => path.basename(page)));
-    for (const name of ['generic_records', 'declared_records', 'record_mistakes', 'totals'])
+    for (const name of TYPE_PROGRAMS)
       programs.set(path.join(ROOT, `${name}.mts`), textOf(`test/release/types/${name}.mts.txt`));
     programs.set(path.join(ROOT, `docstrings${STRICT}`), programOf(methods));
     const host = ts.createCompilerHost(OPTIONS);

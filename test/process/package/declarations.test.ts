@@ -12,9 +12,12 @@ test('a library with inferred exports compiles with `declaration`', { timeout: 1
   const installed = path.join(project, 'node_modules/cellardb');
   fs.copySync(path.join(ROOT, 'package.json'), path.join(installed, 'package.json'));
   fs.symlinkSync(path.join(ROOT, 'dist'), path.join(installed, 'dist'));
-  const file = path.join(project, 'library.mts');
-  fs.writeFileSync(file, textOf('test/release/types/inferred_exports.mts.txt'));
-  const program = ts.createProgram([file], {
+  const files = ['inferred_exports.mts', 'named_parts.mts'].map((name) => {
+    const file = path.join(project, name);
+    fs.writeFileSync(file, textOf(`test/release/types/${name}.txt`));
+    return file;
+  });
+  const program = ts.createProgram(files, {
     strict: true,
     declaration: true,
     preserveSymlinks: true,

@@ -18,6 +18,11 @@
  * `always` and `lapsed` have the history of the required fields: see required_fields.ts.
  * `owners` has the family of a map's declaration, where `fields` might not show it.
  *
+ * `parts` has the names of the key's parts. Earlier releases keep it, but may change `key`, so it
+ * counts only while its types are those of `key`:
+ *
+ *     "key":["text","date desc"],"parts":{"tenant":"text","at":"date desc"}
+ *
  * Version 2 allows `date` in `columns`. Those releases refuse to change it, so it is written only
  * when an operator chooses that type. Version 3 has `indexes` (indexes/definition.ts), and is written
  * only while there is one, so that no earlier release declares such a table. Version 4 is written
@@ -58,6 +63,8 @@ export type FieldType = ValueType | 'msgpack' | 'custom';
 export interface RecordTypes {
   readonly fields: ReadonlyMap<string, FieldType>;
   readonly key: readonly KeyPart[];
+  /** The name of each part of the key. Without any, the saved names stay. */
+  readonly partNames?: readonly string[];
   /** They come from `declareTable`, not from `saveTypes`. */
   readonly isDeclared?: boolean;
   /** Of a declaration: the codecs of maps, by family. */
@@ -130,6 +137,7 @@ export interface StoredTypes extends Partial<
   readonly version: number;
   readonly columns: Readonly<Record<string, unknown>>;
   readonly key?: unknown;
+  readonly parts?: unknown;
   readonly declared?: unknown;
   readonly indexes?: unknown;
 }
@@ -259,9 +267,14 @@ function toSavedTypes(table: TypesHolder): SavedTypes {
     defaults: new Map(
       entriesOf(stored.defaults, table).map(([name, text]) => [name, unescapedBytes(String(text))]),
     ),
-    key: isKey ? new KeyText(key as KeyPart[]) : null,
+    key: isKey ? new KeyText(key as KeyPart[], namesOfParts(stored.parts, key)) : null,
   };
 }
+
+const namesOfParts = (parts: unknown, key: unknown): string[] =>
+  isJsonObject(parts) && JSON.stringify(Object.values(parts)) === JSON.stringify(key)
+    ? Object.keys(parts)
+    : [];
 
 function readRequiredFields(
   table: TypesHolder,

@@ -43,7 +43,8 @@ export function changedTypesText(
     // Typed tables with different keys may share a table, whose rows then have no one form.
     const isSameKey = JSON.stringify(old.key ?? record.key) === JSON.stringify(record.key);
     const fields = merge(old.fields, record.fields);
-    return JSON.stringify({ ...old, columns, fields, key: isSameKey ? record.key : [] });
+    const key = isSameKey ? keyMembers(record) : { key: [], parts: undefined };
+    return JSON.stringify({ ...old, columns, fields, ...key });
   }
   if (Object.keys(columns).length === 0 && Object.keys(old).length === 2) return null;
   const version = shown.some(([, type]) => type === 'date') ? DATE_VERSION : 1;
@@ -59,13 +60,21 @@ const expiryMembers = ({ family, ttlMs }: SavedExpiry): Partial<StoredTypes> => 
   expiry: { [family]: ttlMs === Infinity ? 0 : ttlMs },
 });
 
+const keyMembers = ({ key, partNames = [] }: RecordTypes): Partial<StoredTypes> => ({
+  key,
+  ...(partNames.length > 0 && {
+    parts: Object.fromEntries(partNames.map((name, i) => [name, key[i]])),
+  }),
+});
+
 function declaredText(table: TypesHolder, old: StoredTypes, record: RecordTypes): string {
   const saved = readSavedTypes(table);
   const { required = new Map<string, boolean>(), defaults = [], maps = [], owners = [] } = record;
-  const { key, expiry } = record;
+  const { expiry } = record;
   const fields = saved.isDeclared ? old.fields : Object.fromEntries(saved.fields);
   const stored = {
-    ...{ ...old, fields: mergeEntries(fields, record.fields, table) ?? {}, key, declared: true },
+    ...{ ...old, fields: mergeEntries(fields, record.fields, table) ?? {} },
+    ...{ ...keyMembers(record), declared: true },
     ...requiredMembers(table, required),
     defaults: mergeEntries(
       old.defaults,

@@ -61,25 +61,51 @@ export function encodePart({ type, header, size, mask }: PartForm, plain: Uint8A
 }
 
 /**
+ * Finds the first `count` parts of the key `bytes[from, end)`. For part i, it sets `places[2 * i]` to
+ * the offset of its value, which follows the header, and `places[2 * i + 1]` to the value's length,
+ * without a text's terminator. Returns the offset after those parts, or `~i` if part i is missing or
+ * has another type.
+ */
+export function locateParts(
+  parts: readonly PartForm[],
+  count: number,
+  bytes: Uint8Array,
+  from: number,
+  end: number,
+  places: Int32Array,
+): number {
+  let at = from;
+  for (let i = 0; i < count; i++) {
+    const { type, header, size, mask } = parts[i]!;
+    if (at >= end || bytes[at++] !== (header ^ mask)) return ~i;
+    let to = type === 'bytes' ? end : at + size;
+    if (type === 'text') while (to < end && bytes[to] !== mask) to++;
+    places[2 * i] = at;
+    places[2 * i + 1] = to - at;
+    at = type === 'text' ? to + 1 : to;
+    if (at > end) return ~i;
+  }
+  return at;
+}
+
+let splitPlaces = new Int32Array(0);
+
+/**
  * Returns the values of a key, encoded as in cells. They are views of `row`, which is overwritten,
  * so pass a copy. Throws RangeError for a key of another form.
  */
 export function splitKeyInPlace(parts: readonly PartForm[], row: Uint8Array): Uint8Array[] {
-  let at = 0;
-  const values = parts.map(({ type, header, size, mask }, i) => {
-    const from = at + 1;
-    const to = type === 'text' ? row.indexOf(mask, from) : size > 0 ? from + size : row.length;
-    if (row[at] !== (header ^ mask) || to < from || to > row.length) {
-      throw new RangeError(`part ${i + 1} is missing or has another type`);
-    }
-    at = type === 'text' ? to + 1 : to;
-    const plain = xor(row.subarray(from, to), mask);
+  if (splitPlaces.length < 2 * parts.length) splitPlaces = new Int32Array(2 * parts.length);
+  const end = locateParts(parts, parts.length, row, 0, row.length, splitPlaces);
+  if (end < 0) throw new RangeError(`part ${~end + 1} is missing or has another type`);
+  if (end < row.length) throw new RangeError('more bytes follow its last part');
+  return parts.map(({ type, size, mask }, i) => {
+    const from = splitPlaces[2 * i]!;
+    const plain = xor(row.subarray(from, from + splitPlaces[2 * i + 1]!), mask);
     if (type === 'double' && plain[0]! < SIGN) xor(plain, 0xff);
     else if (size > 0) plain[0]! ^= SIGN;
     return plain;
   });
-  if (at < row.length) throw new RangeError('more bytes follow its last part');
-  return values;
 }
 
 function xor(bytes: Uint8Array, mask: number): Uint8Array {

@@ -24,6 +24,8 @@ const isKeyBytes = (text: string): boolean => !text.startsWith('[') && text.incl
 
 export class KeyText {
   readonly parts: readonly KeyPart[];
+  /** The saved name of each part; empty if they have none. */
+  readonly partNames: readonly string[];
   /** The type of each part's value. */
   readonly types: readonly ValueType[];
   /** The key's types for messages, such as `[text, int]`. */
@@ -32,8 +34,9 @@ export class KeyText {
   /** Reused for each key, because the first view of a new array is slow. */
   #copy = new Uint8Array(0);
 
-  constructor(parts: readonly KeyPart[]) {
+  constructor(parts: readonly KeyPart[], partNames: readonly string[] = []) {
     this.parts = parts;
+    this.partNames = partNames;
     this.name = `[${parts.join(', ')}]`;
     this.#forms = parts.map((part) => partFormOf(part)!);
     this.types = this.#forms.map(({ type }) => (type === 'bytes' ? 'binary' : type));
