@@ -7,6 +7,7 @@ import type { PortableConnection } from '../base/model/index.ts';
 import type { WatchEvent, WatchOptions } from './types/index.ts';
 import { toScan } from '../base/calls/reads.ts';
 import { VALUE_BOUNDS } from './key_range.ts';
+import { splitWhere } from './key_where.ts';
 import { parseWhere } from './record_where.ts';
 import type { Records } from './records.ts';
 import { watchRows, type RowWatch } from './watch_rows.ts';
@@ -25,7 +26,8 @@ export function watchRecords(
 ): Events {
   checkOptionNames(given, OPTION_NAMES, 'watch');
   const { row, where, select, signal, ...bounds } = { ...hiddenMembersOf(given), ...given };
-  const { options, decoder } = reads.plan({ where, select });
+  const [keys, ofFields] = splitWhere(schema, where);
+  const { options, decoder } = reads.plan({ where: ofFields, select });
   const { from, to } = toScan(schema.toRange(bounds)).spec;
   let range = { start: from, stop: to };
   // An unset variable must not watch the whole table, so an undefined row is refused as a key.
@@ -38,8 +40,9 @@ export function watchRecords(
   const watch: RowWatch<object> = {
     table,
     range,
+    keys,
     read: options,
-    tests: where === undefined ? [] : parseWhere(schema, where),
+    tests: ofFields === undefined ? [] : parseWhere(schema, ofFields),
     decode: decoder.toValues,
     rowOf: (key) => schema.partsOf(key) ?? Buffer.from(key).toString(),
   };

@@ -70,16 +70,38 @@ function entriesOf(given: unknown, what: string): [string, unknown][] {
   throw new IllegalArgumentException(`${what} must be a plain object, not ${shown(given)}`);
 }
 
-function testsOf(table: KeyedTable, part: FieldPart, condition: unknown): FieldTest[] {
+/** Returns what `compare` makes of each comparison of a condition. Throws IllegalArgumentException. */
+export function comparing<T>(
+  what: string,
+  condition: unknown,
+  compare: (name: string, operand: unknown) => T | T[],
+): T[] {
   try {
     const comparisons = Object.entries(isPlain(condition) ? condition : { eq: condition });
     if (comparisons.length === 0) throw new RangeError('its condition is empty');
-    return comparisons.flatMap(([name, operand]) => testOf(table, part, name, operand));
+    return comparisons.flatMap(([name, operand]) => compare(name, operand));
   } catch (cause) {
-    const name = part.key === null ? part.field.name : part.column;
-    const text = `Cannot compare ${name}: ${toError(cause).message}`;
+    const text = `Cannot compare ${what}: ${toError(cause).message}`;
     throw new IllegalArgumentException(text, { cause });
   }
+}
+
+const testsOf = (table: KeyedTable, part: FieldPart, condition: unknown): FieldTest[] =>
+  comparing(part.key === null ? part.field.name : part.column, condition, (name, operand) =>
+    testOf(table, part, name, operand),
+  );
+
+/** Returns the value. Throws RangeError for an unset variable, which must not select every record. */
+export function defined(value: unknown): unknown {
+  if (value === undefined) throw new RangeError('undefined is no value: use { exists: false }');
+  return value;
+}
+
+/** Returns the values of `eq`, `ne` or `in`. Throws RangeError. */
+export function operandsOf(name: string, operand: unknown): unknown[] {
+  if (name !== 'in') return [defined(operand)];
+  if (Array.isArray(operand) || types.isSet(operand)) return Array.from(operand, defined);
+  throw new RangeError(`in must be an array or a Set, not ${shown(operand)}`);
 }
 
 function testOf(
@@ -92,11 +114,6 @@ function testOf(
   const type = builtInTypeOf(field.codec);
   // Use the built-in codec, because a wrapper that validates values may refuse a bound or a prefix.
   const codec = type === null ? field.codec : BUILT_IN_CODECS.get(type)!;
-  const defined = (value: unknown): unknown => {
-    // An unset variable must not select every record.
-    if (value === undefined) throw new RangeError('undefined is no value: use { exists: false }');
-    return value;
-  };
   const encode = (value: unknown): Uint8Array =>
     Buffer.from(toValueBytes(codec.encode(defined(value))));
   const within = (ranges: ByteRanges, keeps: FieldTest['keeps'] = null): FieldTest => {
@@ -104,25 +121,26 @@ function testOf(
     return { part, filter: rangeFilter(column, ranges, ifAbsent), ranges, ifAbsent, keeps };
   };
   const compared = shownTypeOf(type ?? 'custom');
-  if (name === 'exists') {
-    if (typeof operand === 'boolean') return within(operand ? ANY_VALUE : NO_VALUE);
-    throw new RangeError(`exists must be true or false, not ${shown(operand)}`);
-  }
+  checkComparison(name, operand, type);
+  if (name === 'exists') return within(operand === true ? ANY_VALUE : NO_VALUE);
   if (name === 'eq' || name === 'ne' || name === 'in') {
-    const given = name === 'in' ? operand : [operand];
-    if (!Array.isArray(given) && !types.isSet(given))
-      throw new RangeError(`in must be an array or a Set, not ${shown(given)}`);
-    const values = Array.from(given, defined).flatMap((one) => encodingsOf(field.codec, one));
+    const values = operandsOf(name, operand).flatMap((one) => encodingsOf(field.codec, one));
     const keeps = documentTest(table, part, type, codec, values);
     if (keeps !== null) return within(ANY_VALUE, (result) => keeps(result) !== (name === 'ne'));
     if (name === 'ne') return values.map((value) => within(rangesOf(compared, '!=', value)));
     return within(values.flatMap((value) => rangesOf(compared, '=', value)));
   }
-  const order = ORDERS.get(name);
-  if (order !== undefined && ORDERED.includes(type))
-    return within(rangesOf(compared, order, encode(operand)));
-  if (name === 'prefix' && PREFIXED.includes(type)) return within(prefixRanges(encode(operand)));
-  throw new RangeError(reasonAgainst(name, type));
+  if (name === 'prefix') return within(prefixRanges(encode(operand)));
+  return within(rangesOf(compared, ORDERS.get(name)!, encode(operand)));
+}
+
+/** Throws RangeError unless values of the type have this comparison. */
+export function checkComparison(name: string, operand: unknown, type: FieldType | null): void {
+  if (name === 'exists' && typeof operand !== 'boolean')
+    throw new RangeError(`exists must be true or false, not ${shown(operand)}`);
+  const taken = name === 'prefix' ? PREFIXED : ORDERS.has(name) ? ORDERED : [type];
+  if (!COMPARISONS.includes(name) || !taken.includes(type))
+    throw new RangeError(reasonAgainst(name, type));
 }
 
 function reasonAgainst(name: string, type: FieldType | null): string {

@@ -15,6 +15,8 @@ import type {
   ScanOptions,
 } from '../base/model/index.ts';
 import type { WatchEvent } from './types/index.ts';
+import type { KeyConditions } from '../base/model/key_sieve.ts';
+import { keyTestOf } from './key_where.ts';
 import { KnownKeys } from './known_keys.ts';
 import type { FieldTest } from './record_where.ts';
 import { rowsOfInterest, type WatchSource, type WatchedRows } from './watch_feed.ts';
@@ -38,6 +40,8 @@ export interface RowWatch<T> {
     readonly start?: Uint8Array | undefined;
     readonly stop?: Uint8Array | undefined;
   };
+  /** The conditions on the parts of the key. */
+  readonly keys?: KeyConditions | undefined;
   /** The columns and the filter that select records: options that both `scan` and `get` take. */
   readonly read: ScanOptions;
   /** The tests of `where`, which `read` has too. */
@@ -173,12 +177,14 @@ class Pass<T> {
     const { start, stop } = this.#rows;
     const range = { start: last ?? start, startInclusive: last === null, stop };
     const limits = { limit: PAGE_ROWS, maxResultSizeBytes: PAGE_BYTES, signal: this.#signal };
-    const options = { ...this.#watch.read, ...range, ...limits };
+    const { read, keys } = this.#watch;
+    const options = { ...read, ...range, ...limits, ...(keys && { keys }) };
     await using scanner = this.#table.scan(options);
     return await scanner.nextBatch(PAGE_ROWS);
   }
 
-  async *#changesOf(touched: readonly Uint8Array[]): AsyncGenerator<Iterable<RowEvent<T>>> {
+  async *#changesOf(all: readonly Uint8Array[]): AsyncGenerator<Iterable<RowEvent<T>>> {
+    const touched = this.#watch.keys ? all.filter(keyTestOf(this.#watch.keys)) : all;
     for (let at = 0; at < touched.length;) {
       const keys = touched.slice(at, at + this.#getRows);
       at += keys.length;

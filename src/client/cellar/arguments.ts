@@ -79,6 +79,7 @@ export function scanOptions(request: ScanRequest): Members {
   if (raw) options['raw'] = true;
   if (request.spec.changedFrom !== undefined) options['changedFrom'] = request.spec.changedFrom;
   if (request.spec.needsCompleteIndex === true) options['needsCompleteIndex'] = true;
+  if (request.spec.keys !== undefined) options['keys'] = request.spec.keys;
   if (limit < Infinity) options['limit'] = limit;
   if (batch !== STORE_LIMIT_NONE) options['batch'] = batch;
   if (maxResultSizeBytes !== MAX_RESULT_SIZE_DEFAULT)

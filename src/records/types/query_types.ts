@@ -2,6 +2,7 @@
 import type { ReadOptions } from '../../base/model/requests.ts';
 import type { TemporalInstant } from '../../base/model/temporal.ts';
 import type { EntryOf, MapField, NamesOf, ValueInput } from './fields.ts';
+import type { PartsByName } from './ordered_key.ts';
 
 /** The comparisons that need an order. */
 interface Range<T> {
@@ -90,6 +91,24 @@ export interface Projection<S, Q> extends SelectOption<S> {
 export interface WhereOption<C> {
   /** Conditions on the values of fields. A server evaluates them as HBase's filters. */
   readonly where?: Where<C> | undefined;
+}
+
+/** As `WhereOption`, for a range of a table whose key is `K`. */
+export interface RangeWhereOption<C, K> {
+  /** Conditions on the values of fields, and of the key's named parts. One on a part seeks. */
+  readonly where?: (Where<C> & PartsWhere<PartsByName<K>>) | undefined;
+}
+
+/** Conditions by the names of the parts `M`. */
+type PartsWhere<M> = { readonly [N in keyof M]?: FieldCondition<M[N]> };
+
+/** The option of a table's `scan` that yields one record of each group. */
+export interface FirstOfOption<K> {
+  /**
+   * The name of a part of the key. The records that share their key up to that part are a group, of
+   * which the scan yields the first that passes the bounds and `where`.
+   */
+  readonly firstOf?: (keyof PartsByName<K> & string) | undefined;
 }
 
 /** The options of `history`. By default it returns all versions that the table keeps. */

@@ -8,7 +8,8 @@ import type {
   NamedValue,
   Selection,
   ValueName,
-  WhereOption,
+  RangeWhereOption,
+  FirstOfOption,
 } from './query_types.ts';
 import type { AggregateOptions, Aggregated, Grouping } from './totals_types.ts';
 import type { OrderedName, SummedName, TotalsRange } from './totals_types.ts';
@@ -108,7 +109,10 @@ export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
    * ```
    */
   scan<S extends Selection<C> = undefined, Q extends Columns = undefined>(
-    options?: Projected<TypedScanOptions<K>, S, Q> & WhereOption<C> & InParts<Q>,
+    options?: Projected<TypedScanOptions<K>, S, Q> &
+      RangeWhereOption<C, K> &
+      FirstOfOption<K> &
+      InParts<Q>,
   ): TypedScan<TypedRow<C, K, Read<C, R, S, Q>>>;
   /**
    * Returns one page of a scan. No cursor leads outside the range that the options name. Throws
@@ -122,7 +126,7 @@ export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
    * ```
    */
   page<S extends Selection<C> = undefined, Q extends Columns = undefined>(
-    options?: Projected<PageOptions<K>, S, Q> & WhereOption<C>,
+    options?: Projected<PageOptions<K>, S, Q> & RangeWhereOption<C, K>,
   ): Promise<Page<TypedRow<C, K, Read<C, R, S, Q>>>>;
   /**
    * Returns the number of records that this scan would yield.
@@ -132,7 +136,7 @@ export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
    * console.log(await tasks.count({ prefix: ['web'], where: { votes: { gte: 1n } } })); // 1
    * ```
    */
-  count(options?: TypedScanOptions<K> & WhereOption<C>): Promise<number>;
+  count(options?: TypedScanOptions<K> & RangeWhereOption<C, K>): Promise<number>;
   /**
    * Returns the count, sums and extremes of the records that a scan would yield. With `groupBy` it
    * returns them for each group, sorted by its values. Throws IllegalArgumentException for a codec
@@ -151,6 +155,7 @@ export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
     L extends OrderedName<C> = never,
     H extends OrderedName<C> = never,
   >(
-    options?: TotalsRange<TypedScanOptions<K> & WhereOption<C>> & AggregateOptions<G, S, L, H>,
+    options?: TotalsRange<TypedScanOptions<K> & RangeWhereOption<C, K>> &
+      AggregateOptions<G, S, L, H>,
   ): Promise<Aggregated<C, K, G, S, L, H>>;
 }

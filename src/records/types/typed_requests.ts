@@ -16,7 +16,7 @@ import type { InputOfField, KeyInput, MapField, NamesOf } from './fields.ts';
 import type { RecordOf, RequiredField, ValueOfField } from './fields.ts';
 import type { KeyPrefix } from './ordered_key.ts';
 import type { FieldName, Projection, SelectOption, Selected } from './query_types.ts';
-import type { Selection, WhereOption } from './query_types.ts';
+import type { RangeWhereOption, Selection, WhereOption } from './query_types.ts';
 
 /** Codecs by `family:qualifier`. */
 export type ColumnCodecs = Readonly<Record<`${string}:${string}`, Codec<unknown>>>;
@@ -116,7 +116,7 @@ export type WatchOptions<C, K = Bytes, S = Selection<C>> = WithKeyBounds<
   K
 > &
   ValueBounds<KeyPrefix<KeyInput<K>>> &
-  WhereOption<C> &
+  RangeWhereOption<C, K> &
   SelectOption<S> & {
     /** The one record to watch, instead of a range. */
     readonly row?: KeyInput<K>;

@@ -6,7 +6,7 @@ import type { GroupTransaction } from '../../base/model/table_api.ts';
 import type { Bytes, PutOptions, ReadOptions } from '../../base/model/requests.ts';
 import type { KeyInput } from './fields.ts';
 import type { FieldVersion, HistoryOptions, NamedValue } from './query_types.ts';
-import type { Selection, ValueName, WhereOption } from './query_types.ts';
+import type { Selection, ValueName, FirstOfOption, RangeWhereOption } from './query_types.ts';
 import type { TypedReader } from './typed_reader.ts';
 import type { AmountsOf, Columns, CounterOptions, InParts, Page } from './typed_requests.ts';
 import type { PageOptions, Projected, PutValues, Read, RemovableName } from './typed_requests.ts';
@@ -118,7 +118,10 @@ export interface TypedTransaction<
    * ```
    */
   scan<S extends Selection<C> = undefined, Q extends Columns = undefined>(
-    options?: Projected<TypedScanOptions<K>, S, Q> & WhereOption<C> & InParts<Q>,
+    options?: Projected<TypedScanOptions<K>, S, Q> &
+      RangeWhereOption<C, K> &
+      FirstOfOption<K> &
+      InParts<Q>,
   ): Promise<TypedRow<C, K, Read<C, R, S, Q>>[]> & TypedScan<TypedRow<C, K, Read<C, R, S, Q>>>;
   /**
    * Returns one page of a scan. Throws IllegalArgumentException for a malformed cursor.
@@ -130,7 +133,7 @@ export interface TypedTransaction<
    * ```
    */
   page<S extends Selection<C> = undefined, Q extends Columns = undefined>(
-    options?: Projected<PageOptions<K>, S, Q> & WhereOption<C>,
+    options?: Projected<PageOptions<K>, S, Q> & RangeWhereOption<C, K>,
   ): Promise<Page<TypedRow<C, K, Read<C, R, S, Q>>>>;
   /**
    * Returns the number of records that this scan would yield.
@@ -143,7 +146,7 @@ export interface TypedTransaction<
    * });
    * ```
    */
-  count(options?: TypedScanOptions<K> & WhereOption<C>): Promise<number>;
+  count(options?: TypedScanOptions<K> & RangeWhereOption<C, K>): Promise<number>;
   /**
    * Adds a put to the transaction. `values` must include the required fields. Other fields, and
    * other keys of maps, stay as they are.

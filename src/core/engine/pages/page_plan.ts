@@ -6,6 +6,7 @@ import type { FamilyReadSpec, ReadSpec } from '../../../base/model/index.ts';
 import { ABSENT, bitOf, endOf, type PageLayout } from '../../../base/model/page_row.ts';
 import { ColumnTest } from './column_test.ts';
 import type { Page } from './page.ts';
+import type { PageSieve } from './page_sieve.ts';
 
 /** Returns the family of a read that needs just the newest values of one, now; else null. */
 export function pagedFamilyOf(spec: ReadSpec): string | null {
@@ -113,9 +114,25 @@ export class PagePlan {
   }
 
   /** Writes the positions within `[from, to)` that the read returns to `found`, and returns their number. */
-  select(page: Page, from: number, to: number, found: Uint16Array): number {
-    let count = to - from;
-    for (let i = 0; i < count; i++) found[i] = from + i;
+  select(
+    page: Page,
+    from: number,
+    to: number,
+    found: Uint16Array,
+    sieve: PageSieve | null,
+  ): number {
+    if (sieve !== null)
+      return sieve.keepFirsts(
+        page,
+        found,
+        this.#narrow(page, found, sieve.select(page, from, to, found)),
+      );
+    for (let i = from; i < to; i++) found[i - from] = i;
+    return this.#narrow(page, found, to - from);
+  }
+
+  #narrow(page: Page, found: Uint16Array, given: number): number {
+    let count = given;
     for (const test of this.#tests) count = test.narrow(page, found, count);
     if (this.#hasColumns(page)) return count;
     const { starts, data } = page;

@@ -11,6 +11,7 @@ import {
 import type { SourceState } from '../../../base/cell/index.ts';
 import { rowConditionOf } from '../../../base/filter/index.ts';
 import { STORE_LIMIT_NONE, justAfter } from '../../../base/model/index.ts';
+import { endsScan } from '../../../base/model/key_sieve.ts';
 import type { ScanSpec } from '../../../base/model/index.ts';
 import { CHECKED } from '../../../io/index.ts';
 import type {
@@ -25,6 +26,7 @@ import { TableState } from '../state/table_state.ts';
 import { patch, type PageView } from './fill.ts';
 import { PAGE_ROWS } from './limits.ts';
 import type { Page } from './page.ts';
+import { PageSieve } from './page_sieve.ts';
 import { checkCount, checkRows } from './page_check.ts';
 import { pagedFamilyOf, planOf, type PagePlan } from './page_plan.ts';
 import type { PageSet } from './page_set.ts';
@@ -65,6 +67,7 @@ export class PageScan implements ScanSteps {
   readonly #moment: ReadMoment;
   readonly #counts: boolean;
   readonly #openGap: OpenGap | null;
+  readonly #sieve: PageSieve | null;
   #plan: PagePlan | null = null;
   #left: number;
   #hasEnded = false;
@@ -104,6 +107,7 @@ export class PageScan implements ScanSteps {
     this.#moment = moment;
     this.#counts = counts;
     this.#openGap = openGap;
+    this.#sieve = spec.keys === undefined ? null : new PageSieve(spec.keys, spec.reversed);
     this.#left = spec.limit;
   }
 
@@ -174,13 +178,9 @@ export class PageScan implements ScanSteps {
 
   /** Leaves the rows before a key behind or, if reversed, those from it on. An empty key is the end. */
   #moveTo(key: Uint8Array): void {
-    if (this.reversed) {
-      this.#hasEnded ||= compareBytes(key, this.from) <= 0;
-      this.to = key;
-    } else {
-      this.#hasEnded ||= endsBy(this.to, key);
-      this.from = key;
-    }
+    this.#hasEnded ||= endsScan(this, key);
+    if (this.reversed) this.to = key;
+    else this.from = key;
   }
 
   /** Reads adjacent pages, or opens the gap that the scan has come to. */
@@ -231,7 +231,8 @@ export class PageScan implements ScanSteps {
       }
       if (this.#hasEnded || this.#left === 0 || batch.isFull) return;
       position += reversed ? -1 : 1;
-      if (this.#counts && !reversed) position = this.#countWhole(view, position, batch);
+      if (this.#counts && !reversed && this.#sieve === null)
+        position = this.#countWhole(view, position, batch);
       page = set.pages[position];
       if (page === undefined || moment.nowMs > page.untilMs) return;
       if (reversed ? page.to !== this.to : page.from !== this.from) return;
@@ -290,24 +291,24 @@ export class PageScan implements ScanSteps {
   /** Gives the batch rows of the page. Returns false if a marked one among them cannot be patched. */
   #readPage(view: PageView, page: Page, batch: CellBatch): boolean {
     const { from, to, reversed } = this;
-    const plan = this.#plan!;
+    const [plan, sieve] = [this.#plan!, this.#sieve];
     const wanted = this.#counts ? this.#left : Math.min(this.#left, batch.resultsLeft);
     let first: number, end: number, takesAll: boolean;
     for (;;) {
       first = from === page.from || compareBytes(from, page.from) <= 0 ? 0 : page.search(from);
       end = to.length === 0 || to === page.to || !endsBy(to, page.to) ? page.rows : page.search(to);
-      takesAll = plan.takesAll(page);
+      takesAll = sieve === null && plan.takesAll(page);
       if (page.marked === null) break;
       const names = this.#markedAmong(page, first, end, takesAll ? wanted : Infinity);
       if (names.length === 0) break;
       batch.examined += PATCH_CELLS * names.length;
       if (!names.every((name) => patch(view, page, name))) return false;
     }
-    const all = takesAll ? end - first : plan.select(page, first, end, FOUND);
+    const all = takesAll ? end - first : plan.select(page, first, end, FOUND, sieve);
     const count = Math.min(all, wanted);
     const skipped = reversed ? all - count : 0;
     const positionOf = (i: number): number => (takesAll ? first + i : FOUND[i]!);
-    if (count === all) this.#moveTo(reversed ? page.from : page.to);
+    if (count === all) this.#moveTo(sieve?.boundAfter(page) ?? (reversed ? page.from : page.to));
     else if (count < this.#left || CHECKED)
       this.#moveTo(page.keyAt(positionOf(reversed ? skipped : count)));
     if (batch.hasSink && end > first)

@@ -15,6 +15,7 @@ import { ignoresDeadRows } from '../../../base/filter/index.ts';
 import type { CellFilter } from '../../../base/filter/index.ts';
 import { invariant } from '../../../io/index.ts';
 import { IncompatibleFilterException, STORE_LIMIT_NONE } from '../../../base/model/index.ts';
+import { KeyWalk, endsScan } from '../../../base/model/key_sieve.ts';
 import type { FamilySettings, ScanSpec, TimeRangeSpec } from '../../../base/model/index.ts';
 import { SURVEYING } from '../dead/skipper.ts';
 import type { Skippable, StepCost } from '../dead/skipper.ts';
@@ -80,6 +81,9 @@ export class RegionScanner {
   readonly #scannedMax: number;
   readonly #row: KeptBytes = new KeptBytes();
   readonly #start: SeekTarget = new SeekTarget();
+  readonly #keys: KeyWalk | null;
+  /** Where SEEK_FIRST goes: the spec's `from` or `to`, or a bound of `#keys`. */
+  #bound: Uint8Array;
   #stage: Stage = SEEK_FIRST;
   /** The index of the store at which the current stage resumes. */
   #storeAt = 0;
@@ -95,6 +99,8 @@ export class RegionScanner {
     const { spec, filter, isChecker = false } = options;
     this.#spec = spec;
     this.#filter = filter;
+    this.#keys = spec.keys === undefined ? null : new KeyWalk(spec.keys, spec.reversed);
+    this.#bound = spec.reversed ? spec.to : spec.from;
     this.#filtersRows = filter !== null && filter.hasFilterRow();
     this.#skipsDeadRows = filter === null || ignoresDeadRows(filter);
     if (filter !== null) checkBatch(filter, spec);
@@ -241,13 +247,14 @@ export class RegionScanner {
   }
 
   #seekFirst(store: StoreScanner): SourceState {
-    const { from, to, reversed } = this.#spec;
+    const bound = this.#bound;
     const { source } = store;
-    if (reversed) {
-      return to.length === 0 ? source.seekToLastRow() : source.seekBeforeRow(to, 0, to.length);
+    if (this.#spec.reversed) {
+      if (bound.length === 0) return source.seekToLastRow();
+      return source.seekBeforeRow(bound, 0, bound.length);
     }
-    if (from.length === 0) return source.seekToFirst();
-    this.#start.toRow(from, 0, from.length);
+    if (bound.length === 0) return source.seekToFirst();
+    this.#start.toRow(bound, 0, bound.length);
     return source.seek(this.#start);
   }
 
@@ -266,6 +273,8 @@ export class RegionScanner {
     const { cell } = first.source;
     this.#row.set(cell.block, cell.rowAt, cell.rowLength);
     this.#stage = SEEK_ROW;
+    const bound = this.#keys?.skip(cell.block, cell.rowAt, cell.rowLength) ?? null;
+    if (bound !== null) return this.#skipTo(bound);
     this.#isReset = false;
     if (this.#filter?.filterRowKey(cell)) {
       this.rowsFiltered++;
@@ -277,6 +286,14 @@ export class RegionScanner {
     }
     for (const store of this.#stores) if (this.#isAtRow(store)) store.startRow();
     this.#stage = IN_ROW;
+  }
+
+  #skipTo(bound: Uint8Array): void {
+    this.rowsScanned++;
+    this.rowsFiltered++;
+    this.#bound = bound;
+    this.#stage = endsScan(this.#spec, bound) ? ENDED : SEEK_FIRST;
+    for (const store of this.#stores) store.restart();
   }
 
   #firstStore(): StoreScanner | null {
@@ -368,6 +385,7 @@ export class RegionScanner {
   #countRow(): void {
     invariant(this.#rowsLeft > 0, 'a row beyond the limit was read');
     this.#followsResult = true;
+    this.#keys?.took(this.#row.buf, 0, this.#row.length);
     this.#rowsLeft--;
     if (this.#rowsLeft === 0) this.#stage = ENDED;
   }

@@ -245,6 +245,12 @@ export class StoreScanner {
     this.#leaveRow();
   }
 
+  /** Call it between rows, before the source seeks. */
+  restart(): void {
+    this.#isMidRow = false;
+    this.#dead.restart();
+  }
+
   /** Reads no further rows. */
   end(): void {
     this.state = END;
