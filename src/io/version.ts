@@ -13,4 +13,4 @@ export interface Peer {
  * Peers of different numbers refuse each other. Raise it only if a peer of the last release would
  * misread a call, or lacks one that ordinary work needs.
  */
-export const OWN_PEER: Peer = { protocol: 2, release: VERSION };
+export const OWN_PEER: Peer = { protocol: 3, release: VERSION };

@@ -18,69 +18,41 @@ async function hold(root: string, how: string) {
   return { cwd, count: () => ask(`db.table('t').count()`) };
 }
 
-async function exercise(db) {
-  const table = db.table('t');
-  await table.put('b', { 'f:n': 1n });
-  await table.batch([{ increment: 'b', amounts: { 'f:n': 2n } }, { delete: 'a' }]);
-  await db.transact(async (tx) => {
-    const row = await tx.table('t').get('b');
-    tx.table('t').put('c', { 'f:n': 2n * row.int64('f:n') });
-  });
-  const rows = await table.scan().toArray();
-  expect(rows.map((row) => `${row.rowText}=${row.int64('f:n')}`)).toEqual(['b=3', 'c=6']);
+/** The refusal of a peer with another protocol number. */
+const REFUSAL = { code: 'UnsupportedOperationException' };
+const DIRECTIONS = [
+  { holder: 'the last release', root: LAST, first: last, second: current },
+  { holder: 'this tree', root: ROOT, first: current, second: last },
+];
+
+async function write(opening) {
+  await using db = await opening;
+  await db.table('t').put('b', { 'f:n': 1n });
 }
 
-test("its client works on this tree's server", async () => {
-  await using connection = await current.open();
-  await connection.admin.createTable({ name: 't', families: ['f'] });
-  await using server = await current.startServer({ connection, port: 0 });
-  await using db = await last.connect(`hbase+rpc://${server.addresses.rpc}`);
-  await exercise(db);
-});
-
-test("its client works on this tree's server with users, but only with credentials", async () => {
-  await using server = await current.startServer({
-    auth: { users: [{ name: 'a', password: 'b' }] },
-  });
+test.each(DIRECTIONS)("a server of $holder refuses the other's client", async (sides) => {
+  await using server = await sides.first.startServer({ port: 0 });
   await server.connection.admin.createTable({ name: 't', families: ['f'] });
   const url = `hbase+rpc://${server.addresses.rpc}`;
-  await expect(last.connect(url)).rejects.toThrow('pass the option credentials');
-  await using db = await last.connect(url, { credentials: { user: 'a', password: 'b' } });
-  await exercise(db);
+  await expect(write(sides.second.connect(url))).rejects.toMatchObject(REFUSAL);
+  expect(await server.connection.table('t').count()).toBe(0);
 });
 
-test("its caller works beside this tree's holder", async () => {
-  const { cwd } = await hold(ROOT, 'openShared');
-  await using db = await last.openShared(`${cwd}/db`);
-  await exercise(db);
+test.each(DIRECTIONS)("a holder of $holder refuses the other's caller", async (sides) => {
+  const { cwd, count } = await hold(sides.root, 'openShared');
+  await expect(write(sides.second.openShared(`${cwd}/db`))).rejects.toMatchObject(REFUSAL);
+  expect(await count()).toBe(1);
 });
 
-test.each(['open', 'openShared'])("its commands work beside this tree's %s", async (how) => {
+test.each(['open', 'openShared'])("its commands are refused beside this tree's %s", async (how) => {
   const { cwd } = await hold(ROOT, how);
-  for (const [line, text] of [
-    ['scan t', 'ada'],
-    ['export t out', 't: 1 row(s)'],
-    ['backup create b', 'Created'],
-  ]) {
+  for (const line of ['scan t', 'export t out', 'backup create b']) {
     const ended = await runCommand(cwd, `${line} --data db`, {}, LAST);
-    expect(ended).toEqual({ status: 0, stdout: expect.stringContaining(text), stderr: '' });
+    expect(ended).toMatchObject({ status: 1, stderr: expect.stringContaining('protocol 3') });
   }
 });
 
-test("this tree's client and caller work on its server and beside its holder", async () => {
-  await using server = await last.startServer({ port: 0 });
-  await server.connection.admin.createTable({ name: 't', families: ['f'] });
-  await using client = await current.connect(`hbase+rpc://${server.addresses.rpc}`);
-  await exercise(client);
-  const { cwd } = await hold(LAST, 'openShared');
-  await using caller = await current.openShared(`${cwd}/db`);
-  await exercise(caller);
-});
-
-test.each([
-  { holder: 'the last release', root: LAST, second: current },
-  { holder: 'this tree', root: ROOT, second: last },
-])('the lock of $holder excludes the other', async ({ root, second }) => {
+test.each(DIRECTIONS)('the lock of $holder excludes the other', async ({ root, second }) => {
   const { cwd } = await hold(root, 'open');
   await expect(second.open(`${cwd}/db`)).rejects.toMatchObject({ code: 'FolderLockedException' });
 });

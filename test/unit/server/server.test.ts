@@ -29,7 +29,7 @@ test('health and metrics report the status of the store', async () => {
   expect(health.status).toBe(200);
   expect(await health.json()).toEqual({
     status: 'ok',
-    protocol: 2,
+    protocol: 3,
     release: VERSION,
     reason: null,
     data: STATUS.data,
