@@ -40,12 +40,16 @@ export interface PartForm {
   readonly mask: number;
 }
 
+/** A `type` that was cut from a name would not be interned, so each comparison with it would be slow. */
+const FORMS_BY_NAME = new Map<unknown, PartForm>(
+  (Object.keys(PART_FORMS) as PartType[]).flatMap((type) => [
+    [type, { type, ...PART_FORMS[type], mask: 0 }],
+    [`${type} desc`, { type, ...PART_FORMS[type], mask: 0xff }],
+  ]),
+);
+
 /** Returns the form of a part by its name; null if there is no such type. */
-export function partFormOf(name: unknown): PartForm | null {
-  const type = (typeof name === 'string' ? name.replace(/ desc$/, '') : '') as PartType;
-  if (!Object.hasOwn(PART_FORMS, type)) return null;
-  return { type, ...PART_FORMS[type], mask: name === type ? 0 : 0xff };
-}
+export const partFormOf = (name: unknown): PartForm | null => FORMS_BY_NAME.get(name) ?? null;
 
 /** Returns the part for a value that is encoded as in a cell. Throws RangeError. */
 export function encodePart({ type, header, size, mask }: PartForm, plain: Uint8Array): Uint8Array {
