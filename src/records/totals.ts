@@ -3,12 +3,14 @@ import type { OwnTable } from '../base/calls/index.ts';
 import { hiddenMembersOf } from '../base/model/argument_copy.ts';
 import { BUILT_IN_CODECS, IllegalArgumentException, builtInTypeOf } from '../base/model/index.ts';
 import { checkOptionNames, shown } from '../base/model/index.ts';
-import { FOLD_TYPES, foldListOf } from '../base/model/fold_spec.ts';
+import { toMs } from '../base/model/durations.ts';
+import { FOLD_TYPES, foldListOf, isIntervalMs, typeOfPart } from '../base/model/fold_spec.ts';
 import type { FoldInput, FoldList, FoldSpec } from '../base/model/fold_spec.ts';
 import type { GroupLists } from '../base/model/fold_spec.ts';
-import { isOrderedKey } from './types/ordered_key.ts';
+import { isJsonObject } from '../base/model/saved_types/attribute.ts';
+import { DURATION_FORMS } from '../base/model/times.ts';
 import { VALUE_BOUNDS } from './key_range.ts';
-import { isWholeMap, type RecordSchema } from './record_schema.ts';
+import { isWholeMap, type KeyPartInfo, type RecordSchema } from './record_schema.ts';
 import { TotalsDecoder } from './totals_decoder.ts';
 
 const NAMES: ReadonlySet<string> = new Set([
@@ -16,6 +18,8 @@ const NAMES: ReadonlySet<string> = new Set([
   ...VALUE_BOUNDS,
   ...Object.keys(FOLD_TYPES),
 ]);
+
+const INTERVAL_NAMES: ReadonlySet<string> = new Set(['of', 'every']);
 
 interface TotalsPlan {
   readonly spec: FoldSpec;
@@ -36,21 +40,28 @@ export function planTotals(schema: RecordSchema, given: object = {}): TotalsPlan
     min: foldListOf('min', min) as string[],
     max: foldListOf('max', max) as string[],
   };
-  const keyParts = isOrderedKey(schema.key) ? schema.key.parts : [];
+  const select: unknown[] = [];
+  const inputOf = (list: FoldList, name: unknown): FoldInput => {
+    const part = findKeyPart(schema, list, name);
+    if (part !== null) return { position: part.position, type: typeOfPart(part) };
+    select.push(name);
+    return inputOfField(schema, list, name);
+  };
   const spec: FoldSpec = {
     required: schema.presence.required,
-    keyParts,
+    keyParts: schema.keyParts.length > 0 ? schema.key!.parts : [],
     groupBy: names.groupBy.map((one) =>
-      typeof one === 'number' ? checkPart(keyParts, one) : inputOf(schema, 'groupBy', one),
+      isJsonObject(one)
+        ? toIntervals(one, (of) => inputOf('groupBy', of))
+        : inputOf('groupBy', one),
     ),
-    sum: names.sum.map((one) => inputOf(schema, 'sum', one)),
-    min: names.min.map((one) => inputOf(schema, 'min', one)),
-    max: names.max.map((one) => inputOf(schema, 'max', one)),
+    sum: names.sum.map((one) => inputOf('sum', one)),
+    min: names.min.map((one) => inputOf('min', one)),
+    max: names.max.map((one) => inputOf('max', one)),
   };
-  const fields = [...names.groupBy, ...names.sum, ...names.min, ...names.max];
   return {
     spec,
-    read: { select: fields.filter((one) => typeof one === 'string'), ...range },
+    read: { select, ...range },
     decode(groups) {
       const decoder = new TotalsDecoder(schema.table.name, spec, names, groups);
       return groupBy === undefined ? decoder.totals() : decoder.sortedGroups();
@@ -64,7 +75,7 @@ export const canFold = (
   { keepsByValue }: { readonly keepsByValue?: boolean },
 ): boolean => backend.fold !== undefined && keepsByValue !== true;
 
-function inputOf(schema: RecordSchema, list: FoldList, name: unknown): FoldInput {
+function inputOfField(schema: RecordSchema, list: FoldList, name: unknown): FoldInput {
   const part = schema.part(name, `use ${list} on`);
   const { kind, codec, defaultBytes } = part.field;
   const builtIn = builtInTypeOf(codec);
@@ -82,13 +93,33 @@ function inputOf(schema: RecordSchema, list: FoldList, name: unknown): FoldInput
   return { column: part.column, type, ifAbsent: kind === 'required' ? 'refuse' : defaultBytes };
 }
 
-function checkPart(parts: readonly string[], position: number): number {
-  if (parts[position] !== undefined) return position;
+/** Returns the part of the key that an item of a list stands for; null if it may be a field. */
+function findKeyPart(schema: RecordSchema, list: FoldList, name: unknown): KeyPartInfo | null {
+  if (list === 'sum') return null;
+  if (list !== 'groupBy' || typeof name !== 'number') return schema.findKeyPart(name);
+  const { keyParts, key } = schema;
+  if (keyParts[name] !== undefined) return keyParts[name];
   const reason =
-    parts.length === 0
+    keyParts.length === 0
       ? 'the table has no key of orderedKey'
-      : `[${parts.join(', ')}] has the positions 0 to ${parts.length - 1}`;
-  throw new IllegalArgumentException(
-    `Cannot group by part ${shown(position)} of the key: ${reason}`,
-  );
+      : `[${key!.parts.join(', ')}] has the positions 0 to ${keyParts.length - 1}`;
+  throw new IllegalArgumentException(`Cannot group by part ${shown(name)} of the key: ${reason}`);
+}
+
+/** Returns the input for `{ of, every }`. */
+function toIntervals(
+  given: Readonly<Record<string, unknown>>,
+  inputOf: (name: unknown) => FoldInput,
+): FoldInput {
+  checkOptionNames(given, INTERVAL_NAMES, 'groupBy');
+  const { of, every } = given;
+  const refusal = (reason: string): Error =>
+    new IllegalArgumentException(`Cannot group by intervals of ${shown(of)}: ${reason}`);
+  if (of === undefined) throw refusal("name a date, as in { of: 'at', every: '5m' }");
+  const input = inputOf(of);
+  if (input.type !== 'date') throw refusal('it is no date. To group by its values, give it alone');
+  // A number could be seconds or milliseconds.
+  const everyMs = typeof every === 'number' ? NaN : toMs(every as string);
+  if (isIntervalMs(everyMs)) return { ...input, everyMs };
+  throw refusal(`every must be ${DURATION_FORMS} of at least 1ms, not ${shown(every)}`);
 }

@@ -1,8 +1,6 @@
 /** Turns the groups of a fold into the result of `aggregate`. `groups.ts` describes their form. */
 import { yieldToLoop, realEnv } from '../io/index.ts';
-import { partFormOf } from '../base/model/saved_types/key_parts.ts';
 import type { FoldSpec, FoldType } from '../base/model/fold_spec.ts';
-import { typeOfPart } from './types/fold_value.ts';
 import { SUM_WIDTH, countOf } from './types/groups.ts';
 import type { GroupLists } from '../base/model/fold_spec.ts';
 import { setEntry } from './record_reads.ts';
@@ -45,10 +43,7 @@ export class TotalsDecoder {
   /** Returns the groups in the order of their values, and yields to the event loop if they are many. */
   async sortedGroups(): Promise<object[]> {
     const groups = this.#groups;
-    const { groupBy, keyParts } = this.#spec;
-    const types = groupBy.map((by) =>
-      typeof by === 'number' ? typeOfPart(partFormOf(keyParts[by])!) : by.type,
-    );
+    const types = this.#spec.groupBy.map(({ type }) => type);
     const all: object[] = [];
     for (const at of await sortedIndexes(groups.names)) {
       if (all.length % GROUPS_PER_ITERATION === GROUPS_PER_ITERATION - 1) await pause();

@@ -3,7 +3,7 @@
  * `aggregate` (records/types/fold.ts). It is plain data.
  */
 import { isBytes } from '../../io/index.ts';
-import { partFormOf, type KeyPart } from './saved_types/key_parts.ts';
+import { partFormOf, type KeyPart, type PartForm } from './saved_types/key_parts.ts';
 import { IllegalArgumentException } from './errors.ts';
 import { INDEXED_TYPES, type IndexPart } from './saved_types/indexes/definition.ts';
 import { requireArray, requireObject, shown } from './values.ts';
@@ -22,20 +22,36 @@ export const FOLD_TYPES: Readonly<Record<FoldList, readonly FoldType[]>> = {
 /** Bounds the work for one row. */
 const LIST_LENGTH_MAX = 256;
 
-export interface FoldInput {
-  readonly column: string;
+interface TypedInput {
   readonly type: FoldType;
+  /** For a date in `groupBy`: the length of the intervals whose starts stand for the values. */
+  readonly everyMs?: number;
+}
+
+interface ColumnInput extends TypedInput {
+  readonly column: string;
   /** Stands for a missing value: nothing, these bytes, or an error. */
   readonly ifAbsent: null | Uint8Array | 'refuse';
 }
+
+interface PartInput extends TypedInput {
+  /** The position of a part of the key. No sum takes one. */
+  readonly position: number;
+}
+
+export type FoldInput = ColumnInput | PartInput;
+
+export const typeOfPart = ({ type }: PartForm): FoldType => (type === 'bytes' ? 'binary' : type);
+
+export const isIntervalMs = (ms: unknown): ms is number =>
+  Number.isSafeInteger(ms) && (ms as number) > 0;
 
 export interface FoldSpec {
   /** A row that lacks one of these columns is left out. */
   readonly required: readonly string[];
   /** Each key must have this form, unless the list is empty. */
   readonly keyParts: readonly KeyPart[];
-  /** A number is the position of a part of the key. */
-  readonly groupBy: readonly (FoldInput | number)[];
+  readonly groupBy: readonly FoldInput[];
   readonly sum: readonly FoldInput[];
   readonly min: readonly FoldInput[];
   readonly max: readonly FoldInput[];
@@ -80,17 +96,13 @@ export function parseFoldSpec(sent: unknown): FoldSpec {
   const { required, keyParts: parts, index } = given;
   requireArray(required, 'The required columns of a fold');
   requireArray(parts, 'The key of a fold');
+  const forms = Array.from(parts, (one) => partFormOf(one) ?? refuse('part', one));
   const inputsOf = (name: FoldList): FoldInput[] =>
-    foldListOf(name, given[name]).map((one) => parseInput(name, one));
+    foldListOf(name, given[name]).map((one) => parseInput(name, one, forms));
   return {
     required: Array.from(required, parseColumn),
-    keyParts: Array.from(parts, (one) =>
-      partFormOf(one) ? (one as KeyPart) : refuse('part', one),
-    ),
-    groupBy: foldListOf('groupBy', given['groupBy']).map((one) => {
-      if (typeof one !== 'number') return parseInput('groupBy', one);
-      return parts[one] === undefined ? refuse('position', one) : one;
-    }),
+    keyParts: Array.from(parts) as KeyPart[],
+    groupBy: inputsOf('groupBy'),
     sum: inputsOf('sum'),
     min: inputsOf('min'),
     max: inputsOf('max'),
@@ -98,12 +110,27 @@ export function parseFoldSpec(sent: unknown): FoldSpec {
   };
 }
 
-function parseInput(list: FoldList, sent: unknown): FoldInput {
-  const { column, type, ifAbsent } = membersOf(sent, 'An input of a fold');
+function parseInput(list: FoldList, sent: unknown, parts: readonly PartForm[]): FoldInput {
+  const {
+    column,
+    position,
+    type: named,
+    ifAbsent,
+    everyMs,
+  } = membersOf(sent, 'An input of a fold');
+  const type = FOLD_TYPES[list].find((one) => one === named) ?? refuse(`type in ${list}`, named);
+  if (everyMs !== undefined && !(list === 'groupBy' && type === 'date' && isIntervalMs(everyMs)))
+    refuse(`interval in ${list}`, everyMs);
+  const typed = everyMs === undefined ? { type } : { type, everyMs };
+  if (position !== undefined) {
+    const part = typeof position === 'number' && list !== 'sum' ? parts[position] : undefined;
+    if (part === undefined || typeOfPart(part) !== type) refuse(`position in ${list}`, position);
+    return { ...typed, position: position as number };
+  }
   const isKnown = ifAbsent === null || ifAbsent === 'refuse' || isBytes(ifAbsent);
   return {
+    ...typed,
     column: parseColumn(column),
-    type: FOLD_TYPES[list].find((one) => one === type) ?? refuse(`type in ${list}`, type),
     ifAbsent: isKnown ? ifAbsent : refuse('default', ifAbsent),
   };
 }

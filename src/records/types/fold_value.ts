@@ -7,9 +7,7 @@ import { DATE_MS_MAX } from '../../base/model/times.ts';
 import type { FoldInput, FoldType } from '../../base/model/fold_spec.ts';
 import { isAscii } from '../../base/model/saved_types/in_place.ts';
 
-const SIGN = 0x80;
-
-export const typeOfPart = ({ type }: PartForm): FoldType => (type === 'bytes' ? 'binary' : type);
+const SIGN = 1 << 31;
 
 export class FoldValue {
   /** Its name in an error. */
@@ -21,6 +19,8 @@ export class FoldValue {
   readonly place: number;
   /** Null unless it is a part of the key. */
   readonly part: PartForm | null;
+  /** As in `FoldInput`, or 0. */
+  readonly everyMs: number;
   bytes: Uint8Array = NO_BYTES;
   words: DataView = NO_WORDS;
   /** -1 if there is no value. */
@@ -31,12 +31,17 @@ export class FoldValue {
   #own: Uint8Array | null;
   #ownWords: DataView;
 
-  constructor({ column, type, ifAbsent }: FoldInput, place: number, part: PartForm | null = null) {
+  constructor(input: FoldInput, place: number, part: PartForm | null) {
+    const { column, ifAbsent } =
+      'column' in input
+        ? input
+        : { column: `part ${input.position + 1} of the key`, ifAbsent: null };
     this.column = column;
-    this.type = type;
-    this.size = sizeOfType(type);
+    this.type = input.type;
+    this.size = sizeOfType(input.type);
     this.place = place;
     this.part = part;
+    this.everyMs = input.everyMs ?? 0;
     this.#isRequired = ifAbsent === 'refuse';
     this.#own = ifAbsent === 'refuse' ? null : ifAbsent;
     this.#ownWords = this.#own === null ? NO_WORDS : wordsOf(this.#own);
@@ -65,10 +70,37 @@ export class FoldValue {
     if (this.#own === null || this.#own.length < length)
       this.#ownWords = wordsOf((this.#own = Buffer.allocUnsafe(2 * length)));
     const own = this.#own;
-    const isNegative = type === 'double' && (bytes[at]! ^ mask) < SIGN;
-    for (let i = 0; i < length; i++) own[i] = bytes[at + i]! ^ mask ^ (isNegative ? 0xff : 0);
-    if (size > 0 && !isNegative) own[0]! ^= SIGN;
-    this.#set(own, this.#ownWords, 0, length);
+    const ownWords = this.#ownWords;
+    if (size === 0) for (let i = 0; i < length; i++) own[i] = bytes[at + i]! ^ mask;
+    else {
+      const flip = mask === 0 ? 0 : -1;
+      const high = words.getInt32(at) ^ flip;
+      const isInverted = type === 'double' && high >= 0;
+      ownWords.setInt32(0, isInverted ? ~high : high ^ SIGN);
+      if (size === 8) ownWords.setInt32(4, words.getInt32(at + 4) ^ (isInverted ? ~flip : flip));
+    }
+    this.#set(own, ownWords, 0, length);
+  }
+
+  /**
+   * Returns a number, perhaps rounded, that sorts as the value at `at` does; NaN if there is none, or
+   * if the bytes are no date. A part of the key is read as the key has it.
+   */
+  numberAt(words: DataView, at: number): number {
+    const { type, part } = this;
+    if (type === 'double') return part === null ? words.getFloat64(at) : NaN;
+    if (type !== 'date' && type !== 'long' && type !== 'int') return NaN;
+    const flip = part === null || part.mask === 0 ? 0 : -1;
+    const high = words.getInt32(at) ^ flip ^ (part === null ? 0 : SIGN);
+    if (type === 'int') return high;
+    const number = high * 2 ** 32 + ((words.getInt32(at + 4) ^ flip) >>> 0);
+    return type === 'long' || Math.abs(number) <= DATE_MS_MAX ? number : NaN;
+  }
+
+  /** As `numberAt`, but returns the date's interval, counted from the epoch. */
+  intervalAt(words: DataView, at: number): number {
+    // Below 2^53, a quotient never rounds to a whole number.
+    return Math.floor(this.numberAt(words, at) / this.everyMs);
   }
 
   /** Returns whether the built-in codec would decode the value, whose length is right. */

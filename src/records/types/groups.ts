@@ -35,6 +35,10 @@ export class Groups implements GroupLists {
   readonly names: string[] = [];
   readonly numbers: number[] = [];
   readonly extremes: (string | null)[] = [];
+  /** For each extreme, the best `FoldValue#numberAt` so far, negated for a minimum. */
+  readonly bests: number[] = [];
+  /** The groups by `FoldValue#intervalAt`, if that is all of their names. */
+  readonly byInterval: Map<number, number> = new Map();
   /** The numbers, and the extremes, of one group. */
   readonly width: number;
   readonly extremeCount: number;
@@ -58,7 +62,10 @@ export class Groups implements GroupLists {
     this.#charge(GROUP_BYTES + VALUE_BYTES * values + name.length);
     this.#byName.set(name, this.names.length);
     for (let i = 0; i < this.width; i++) this.numbers.push(0);
-    for (let i = 0; i < this.extremeCount; i++) this.extremes.push(null);
+    for (let i = 0; i < this.extremeCount; i++) {
+      this.extremes.push(null);
+      this.bests.push(-Infinity);
+    }
     return this.names.push(name) - 1;
   }
 

@@ -8,10 +8,10 @@ import {
   END_MASK,
   bitOf,
   endOf,
+  keyLengthOf,
   startOf,
   type PageBytes,
 } from '../../base/model/page_row.ts';
-import { DATE_MS_MAX } from '../../base/model/times.ts';
 import type { FoldValue } from './fold_value.ts';
 import { SUM_WIDTH, addValue, type Groups } from './groups.ts';
 
@@ -27,6 +27,9 @@ interface RowSteps {
   /** The minima come first. */
   readonly extremes: readonly FoldValue[];
   readonly minCount: number;
+  /** The place of the key's last part, and the size of its value; 0 if that varies. */
+  readonly lastPlace: number;
+  readonly tailBytes: number;
   /** Checks the key, and returns the offset and the length of each of its parts. */
   splitKey(page: PageBytes, at: number): Int32Array;
   groupOf(page: PageBytes, at: number): number;
@@ -37,15 +40,22 @@ const SLOTS = new Int32Array(SLOT_WORDS << SLOT_BITS);
 /** The `Groups#id` for which the slots hold. */
 let slotsOwner = 0;
 let groupOfRow = new Int32Array(0);
+/** For each row, the offset, or -1, and the length of the value that is being folded. */
+let fromOfRow = new Int32Array(0);
+let lengthOfRow = new Int32Array(0);
+/** For each row, 1 if its key differs from the one before only in its last part. */
+let continues = new Uint8Array(0);
 
 export class PageFold {
   readonly #steps: RowSteps;
-  /** For each group and extreme, the best number so far, negated for a minimum. */
-  #bests: number[] = [];
-  #bestsOwner = 0;
+  /** The values of `groupBy` that may change between two rows of which one `continues` the other. */
+  readonly #varying: readonly FoldValue[];
 
   constructor(steps: RowSteps) {
     this.#steps = steps;
+    this.#varying = steps.groupBy.filter(
+      ({ part, place }) => part === null || place === steps.lastPlace,
+    );
   }
 
   /** Returns whether it can fold the page. `columns` has the page's column at half of each value's place. */
@@ -68,9 +78,20 @@ export class PageFold {
     offsets: Uint16Array,
     count: number,
   ): void {
-    const { sums, extremes } = this.#steps;
-    if (groupOfRow.length < count) groupOfRow = new Int32Array(2 * count);
-    this.#findGroups(groups, page, columns, offsets, count);
+    const { groupBy, sums, extremes } = this.#steps;
+    if (groupOfRow.length < count) {
+      groupOfRow = new Int32Array(2 * count);
+      fromOfRow = new Int32Array(2 * count);
+      lengthOfRow = new Int32Array(2 * count);
+      continues = new Uint8Array(2 * count);
+    }
+    const lead = this.#varying[0] ?? groupBy[0];
+    this.#splitKeys(lead?.part ? lead.place : 0, page, offsets, count);
+    const byInterval = this.#varying.length === 1 && lead!.everyMs > 0;
+    if (lead?.part === null && (byInterval || groupBy.length === 1))
+      locateColumn(page.words, columns[lead.place >> 1]!, offsets, count);
+    if (byInterval) this.#findIntervals(groups, page, offsets, count);
+    else this.#findGroups(groups, page, offsets, count);
     const { numbers, width } = groups;
     const { words } = page;
     const found = groupOfRow;
@@ -95,40 +116,68 @@ export class PageFold {
           );
       }
     }
-    if (extremes.length === 0) return;
-    if (this.#bestsOwner !== groups.id) [this.#bests, this.#bestsOwner] = [[], groups.id];
-    while (this.#bests.length < groups.extremes.length) this.#bests.push(-Infinity);
-    for (const [i, { place }] of extremes.entries())
-      this.#compare(i, page, columns[place >> 1]!, offsets, count);
+    for (const [i, { place, part }] of extremes.entries()) {
+      if (part === null) locateColumn(words, columns[place >> 1]!, offsets, count);
+      else this.#splitKeys(place, page, offsets, count);
+      this.#compare(groups, i, page, offsets, count);
+    }
+  }
+
+  /** Checks the keys, and sets `continues`, and `fromOfRow` and `lengthOfRow` for the part at a place. */
+  #splitKeys(place: number, page: PageBytes, offsets: Uint16Array, count: number): void {
+    const steps = this.#steps;
+    const { tailBytes, lastPlace } = steps;
+    if (lastPlace < 0) return void continues.fill(0, 0, count);
+    const [follows, froms, lengths] = [continues, fromOfRow, lengthOfRow];
+    for (let row = 0, from = 0, length = 0; row < count; row++) {
+      const at = offsets[row]!;
+      const isNext =
+        row > 0 && tailBytes > 0 && haveOneHead(page.words, at, offsets[row - 1]!, tailBytes);
+      if (!isNext) {
+        const parts = steps.splitKey(page, at);
+        from = parts[place]! - at;
+        length = parts[place + 1]!;
+      }
+      follows[row] = isNext ? 1 : 0;
+      froms[row] = at + from;
+      lengths[row] = length;
+    }
+  }
+
+  /** Sets `groupOfRow` if only the interval of a date varies, which most rows share with the one before. */
+  #findIntervals(groups: Groups, page: PageBytes, offsets: Uint16Array, count: number): void {
+    const steps = this.#steps;
+    const [date, isSole] = [this.#varying[0]!, steps.groupBy.length === 1];
+    for (let row = 0, last = NaN, group = 0; row < count; row++) {
+      const from = fromOfRow[row]!;
+      const interval = from < 0 ? Infinity : date.intervalAt(page.words, from);
+      if (interval !== last || !(isSole || continues[row] === 1))
+        group = groups.byInterval.get(interval) ?? steps.groupOf(page, offsets[row]!);
+      last = interval;
+      groupOfRow[row] = group;
+    }
   }
 
   /** Sets `groupOfRow`. A short value that is the only one of its group's name is recalled by its bytes. */
-  #findGroups(
-    groups: Groups,
-    page: PageBytes,
-    columns: Int32Array,
-    offsets: Uint16Array,
-    count: number,
-  ): void {
+  #findGroups(groups: Groups, page: PageBytes, offsets: Uint16Array, count: number): void {
     const steps = this.#steps;
     const { words } = page;
-    const sole = steps.groupBy.length === 1 ? steps.groupBy[0]! : null;
-    const column = sole?.part === null ? columns[sole.place >> 1]! : -1;
-    if (slotsOwner !== groups.id && sole !== null) {
+    if (steps.groupBy.length === 0)
+      return void groupOfRow.fill(count && steps.groupOf(page, offsets[0]!), 0, count);
+    const [isSole, isSteady] = [steps.groupBy.length === 1, this.#varying.length === 0];
+    if (slotsOwner !== groups.id && isSole) {
       slotsOwner = groups.id;
       SLOTS.fill(0);
     }
     for (let row = 0; row < count; row++) {
-      const at = offsets[row]!;
-      const parts = steps.splitKey(page, at);
-      if (sole === null) {
-        groupOfRow[row] = steps.groupBy.length === 0 && row > 0 ? 0 : steps.groupOf(page, at);
+      if (isSteady && continues[row] === 1) {
+        groupOfRow[row] = groupOfRow[row - 1]!;
         continue;
       }
-      const from = column < 0 ? parts[sole.place]! : at + startOf(words, at, column);
-      const end = column < 0 ? 0 : endOf(words, at, column);
-      const length = column < 0 ? parts[sole.place + 1]! : at + (end & END_MASK) - from;
-      if (end >= ABSENT || length > RECALLED_BYTES_MAX) {
+      const at = offsets[row]!;
+      const from = fromOfRow[row]!;
+      const length = lengthOfRow[row]!;
+      if (!isSole || from < 0 || length > RECALLED_BYTES_MAX) {
         groupOfRow[row] = steps.groupOf(page, at);
         continue;
       }
@@ -156,34 +205,49 @@ export class PageFold {
 
   /** Shows the fold the rows whose numbers are not worse than the best of their groups. */
   #compare(
+    { bests }: Groups,
     extreme: number,
     page: PageBytes,
-    column: number,
     offsets: Uint16Array,
     count: number,
   ): void {
     const { extremes, minCount } = this.#steps;
-    const { type } = extremes[extreme]!;
-    const [bests, sign] = [this.#bests, extreme < minCount ? -1 : 1];
+    const [value, sign] = [extremes[extreme]!, extreme < minCount ? -1 : 1];
+    const [froms, found] = [fromOfRow, groupOfRow];
     for (let pass = 0; pass < 2; pass++) {
       for (let row = 0; row < count; row++) {
-        const at = offsets[row]!;
-        if (endOf(page.words, at, column) >= ABSENT) continue;
-        const number = sign * numberAt(type, page.words, at + startOf(page.words, at, column));
-        const bestAt = groupOfRow[row]! * extremes.length + extreme;
-        if (number < bests[bestAt]!) continue;
-        if (pass === 1) this.#steps.compare(page, at, groupOfRow[row]!, extreme);
+        if (froms[row]! < 0) continue;
+        const number = sign * value.numberAt(page.words, froms[row]!);
+        const bestAt = found[row]! * extremes.length + extreme;
+        // The second pass leaves out the rows that the first has found worse.
+        if (number < bests[bestAt]!) froms[row] = -1;
+        else if (pass === 1) this.#steps.compare(page, offsets[row]!, found[row]!, extreme);
         else if (number > bests[bestAt]!) bests[bestAt] = number;
       }
     }
   }
 }
 
-/** Returns a number, perhaps rounded, that sorts as the value does; NaN if the fold must look at it. */
-function numberAt(type: FoldValue['type'], words: DataView, at: number): number {
-  if (type === 'int') return words.getInt32(at);
-  if (type === 'double') return words.getFloat64(at);
-  if (type !== 'long' && type !== 'date') return NaN;
-  const number = words.getInt32(at) * 2 ** 32 + words.getUint32(at + 4);
-  return type === 'long' || Math.abs(number) <= DATE_MS_MAX ? number : NaN;
+/** Sets `fromOfRow` and `lengthOfRow`. */
+function locateColumn(words: DataView, column: number, offsets: Uint16Array, count: number): void {
+  const [froms, lengths] = [fromOfRow, lengthOfRow];
+  for (let row = 0; row < count; row++) {
+    const at = offsets[row]!;
+    const start = startOf(words, at, column);
+    const end = endOf(words, at, column);
+    froms[row] = end >= ABSENT ? -1 : at + start;
+    lengths[row] = (end & END_MASK) - start;
+  }
+}
+
+/** Returns whether the keys of two rows are equal but for their last `tailBytes`. For a key of one part it may miss that. */
+function haveOneHead(words: DataView, a: number, b: number, tailBytes: number): boolean {
+  const length = keyLengthOf(words, a);
+  if (length !== keyLengthOf(words, b)) return false;
+  // The first word may begin with the length, which precedes the key.
+  for (let i = length - tailBytes - 4; i > -4; i -= 4) {
+    const from = Math.max(i, -2);
+    if (words.getInt32(a + from) !== words.getInt32(b + from)) return false;
+  }
+  return true;
 }

@@ -320,8 +320,8 @@ export interface TableIndex<C, K, V, R = true> {
   aggregate<
     const G extends Grouping<C, K> = undefined,
     S extends SummedName<C> = never,
-    L extends OrderedName<C> = never,
-    H extends OrderedName<C> = never,
+    L extends OrderedName<C, K> = never,
+    H extends OrderedName<C, K> = never,
   >(
     options?: TotalsRange<IndexScanOptions<C, V>> & AggregateOptions<G, S, L, H>,
   ): Promise<Aggregated<C, K, G, S, L, H>>;

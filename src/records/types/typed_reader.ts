@@ -152,8 +152,8 @@ export interface TypedReader<C, K = Bytes, T = SnapshotTable, R = false> {
   aggregate<
     const G extends Grouping<C, K> = undefined,
     S extends SummedName<C> = never,
-    L extends OrderedName<C> = never,
-    H extends OrderedName<C> = never,
+    L extends OrderedName<C, K> = never,
+    H extends OrderedName<C, K> = never,
   >(
     options?: TotalsRange<TypedScanOptions<K> & RangeWhereOption<C, K>> &
       AggregateOptions<G, S, L, H>,

@@ -35,13 +35,14 @@ export const folds: FuzzTarget = {
     const a = { column: 'd:a', type: 'text', ifAbsent: 'refuse' };
     const n = { column: 'd:n', type: 'long', ifAbsent: Buffer.alloc(8) };
     const x = { column: 'd:x', type: 'double', ifAbsent: null };
+    const part = { position: 1, type: 'double' };
     const spec = {
       required: ['d:a'],
       keyParts: KEY,
-      groupBy: [1, a],
+      groupBy: [part, a, { column: 'd:n', type: 'date', ifAbsent: null, everyMs: 60 }],
       sum: [n, x],
       min: [a],
-      max: [x],
+      max: [x, part],
     };
     const index = { id, from: Buffer.from('k'), to: Buffer.from('l'), bounded: 1 };
     return [

@@ -8,8 +8,16 @@ const level = {
   encode: (value: string) => codecs.text.encode(value.toLowerCase()),
 };
 
+const PARTS = {
+  org: 'text',
+  shard: 'int desc',
+  weight: 'double',
+  kind: 'text desc',
+  time: 'date desc',
+} as const;
+
 export const DECLARATION = {
-  key: orderedKey('text', 'int desc', 'double', 'text desc'),
+  key: orderedKey(PARTS),
   fields: {
     tenant: required(codecs.text),
     seen: required(codecs.boolean),
@@ -41,6 +49,8 @@ export interface Row {
 export interface Query {
   readonly index?: string | undefined;
   readonly options: Values;
+  /** The names of the key's parts, if the table is not that of DECLARATION. */
+  readonly parts?: readonly string[];
 }
 
 const TENANTS = ['acme', 'acme', 'acme', 'acme', 'bö', 'c\x01', '\u{1F600}', '\uFFEE'];
@@ -49,7 +59,27 @@ const LONGS = [-(2n ** 63n), -1n, 0n, 2n ** 32n, 2n ** 53n + 1n, 2n ** 63n - 1n,
 const DOUBLES = [-Infinity, -0, Infinity, NaN];
 const TAGS = [[], [0], [0, 0], [1], [1, 1], [1, 2], [2], [255, 255]];
 const DOCUMENTS = [{ a: 1, b: 2 }, { b: 2, a: 1 }, { a: 2 }];
-const ORDERED = ['tenant', 'user', 'at', 'units', 'cents', 'ratio', 'level', 'tag', 'extra:a'];
+const ORDERED = [
+  'tenant',
+  'user',
+  'at',
+  'units',
+  'cents',
+  'ratio',
+  'level',
+  'tag',
+  'extra:a',
+  ...Object.keys(PARTS),
+];
+/** The last two do not divide the earliest date, and the last is longer than all time since then. */
+export const INTERVALS: Readonly<Record<string, number>> = {
+  '1ms': 1,
+  '5m': 300_000,
+  '1h30m': 5_400_000,
+  '1d': 86_400_000,
+  '1w': 604_800_000,
+  '100000001d': 8_640_000_086_400_000,
+};
 
 export const pick = <T>(random: SeededRandom, list: readonly T[]): T =>
   list[random.int(list.length)]!;
@@ -61,7 +91,8 @@ export const randomKey = (random: SeededRandom, id: number): unknown[] => [
   pick(random, TENANTS),
   pick(random, INTS),
   pick(random, [-2.5, 0, 3, Infinity]),
-  `${pick(random, ['', 'é'])}${id}`,
+  pick(random, ['', 'é']),
+  new Date((id - 700) * 1_350_000),
 ];
 
 /** The doubles are quarters, whose sums do not depend on their order. */
@@ -103,11 +134,24 @@ export function randomQuery(random: SeededRandom): Query {
     ['byRank', { prefix: [tenant, 2 ** 31 - 1] }],
     ['byRank', { gte: [tenant, 0, 0n], lte: [tenant, 2 ** 31 - 1, 2n ** 63n - 1n] }],
   ]);
-  const where = pick(random, [{ seen: true }, { cents: 7 }, { doc: { eq: DOCUMENTS[0] } }]);
+  const since = { gte: new Date((random.int(1500) - 700) * 1_350_000) };
+  const where = pick<Values>(random, [
+    ...[{ seen: true }, { cents: 7 }, { doc: { eq: DOCUMENTS[0] } }],
+    ...(index === undefined
+      ? [{ time: since }, { kind: 'é', time: since, seen: true }, { shard: -1 }]
+      : []),
+  ]);
+  const intervals = ['at', 'time', 'time', 4].map((of) => ({
+    of,
+    every: pick(random, Object.keys(INTERVALS)),
+  }));
+  const groups = random.chance(0.5)
+    ? [...ORDERED, 'seen', 0, 1, 2, 3]
+    : [...intervals, 'org', 'kind', 'seen'];
   const options = {
     ...range,
-    ...(random.chance(0.3) && { where }),
-    ...(random.chance(0.7) && { groupBy: some([...ORDERED, 'seen', 0, 1, 2, 3]) }),
+    ...(random.chance(0.4) && { where }),
+    ...(random.chance(0.7) && { groupBy: some(groups) }),
     sum: some(['rank', 'units', 'cents', 'ratio', 'extra:a']),
     min: some(ORDERED),
     max: some(ORDERED),
@@ -115,8 +159,22 @@ export function randomQuery(random: SeededRandom): Query {
   return { index, options };
 }
 
-function valueOf({ key, values }: Row, name: string | number): Any {
-  if (typeof name === 'number') return key[name];
+type Named = string | number | { readonly of: string | number; readonly every: string };
+
+/** The first interval begins with the earliest date. */
+function startOfInterval(date: Date, every: string): Date {
+  const [ms, length] = [BigInt(+date), BigInt(INTERVALS[every]!)];
+  return new Date(Math.max(Number(ms - (((ms % length) + length) % length)), -8.64e15));
+}
+
+function valueOf(row: Row, name: Named, parts: readonly string[] = Object.keys(PARTS)): Any {
+  const { key, values } = row;
+  if (typeof name === 'object') {
+    const date = valueOf(row, name.of, parts);
+    return date && startOfInterval(date, name.every);
+  }
+  if (typeof name === 'number') return key[name] === 0 ? 0 : key[name];
+  if (parts.includes(name)) return valueOf(row, parts.indexOf(name));
   if (name === 'extra:a') return values['extra']?.a ?? null;
   const value = values[name] ?? (name === 'cents' ? 7 : null);
   return value === 0 ? 0 : value;
@@ -141,15 +199,17 @@ function isSelected(row: Row, { index, options }: Query, indexes: Values): boole
   if (parts.slice(0, bounded).includes(null) || compareLists(parts, prefix) !== 0) return false;
   if ((gt && compareLists(parts, gt) <= 0) || (gte && compareLists(parts, gte) < 0)) return false;
   if ((lt && compareLists(parts, lt) >= 0) || (lte && compareLists(parts, lte) > 0)) return false;
-  return Object.entries(where).every(([name, wanted]) =>
-    name === 'doc' ? row.values['doc']?.b === 2 : valueOf(row, name) === wanted,
-  );
+  return Object.entries<Any>(where).every(([name, wanted]) => {
+    if (name === 'doc') return row.values['doc']?.b === 2;
+    return name === 'time' ? valueOf(row, name) >= wanted.gte : valueOf(row, name) === wanted;
+  });
 }
 
-function totalsOf(rows: readonly Row[], { sum = [], min = [], max = [] }: Values): Values {
+function totalsOf(rows: readonly Row[], { options, parts }: Query): Values {
+  const { sum = [], min = [], max = [] } = options;
   const by = (names: string[], total: (values: Any[], name: string) => unknown): Values => {
     const valuesOf = (name: string): unknown[] =>
-      rows.map((row) => valueOf(row, name)).filter((value) => value !== null);
+      rows.map((row) => valueOf(row, name, parts)).filter((value) => value !== null);
     return Object.fromEntries(names.map((name) => [name, total(valuesOf(name), name)]));
   };
   const zeroOf = (name: string): unknown => (name === 'units' || name === 'extra:a' ? 0n : 0);
@@ -164,14 +224,17 @@ function totalsOf(rows: readonly Row[], { sum = [], min = [], max = [] }: Values
 /** Returns what `aggregate` must return. */
 export function expectedOf(all: Iterable<Row>, query: Query, indexes: Values): Any {
   const rows = [...all].filter((row) => isSelected(row, query, indexes));
-  const groupBy: (string | number)[] | undefined = query.options['groupBy'];
-  if (groupBy === undefined) return totalsOf(rows, query.options);
-  const named = rows.map((row) => ({ row, group: groupBy.map((by) => valueOf(row, by)) }));
+  const groupBy: Named[] | undefined = query.options['groupBy'];
+  if (groupBy === undefined) return totalsOf(rows, query);
+  const named = rows.map((row) => ({
+    row,
+    group: groupBy.map((by) => valueOf(row, by, query.parts)),
+  }));
   const groups: { group: unknown[]; rows: Row[] }[] = [];
   for (const { row, group } of named.sort((a, b) => compareLists(a.group, b.group))) {
     const last = groups.at(-1);
     if (last !== undefined && compareLists(last.group, group) === 0) last.rows.push(row);
     else groups.push({ group, rows: [row] });
   }
-  return groups.map((one) => ({ group: one.group, ...totalsOf(one.rows, query.options) }));
+  return groups.map((one) => ({ group: one.group, ...totalsOf(one.rows, query) }));
 }

@@ -3,18 +3,35 @@
  * HBase takes part, without concurrent writers.
  */
 import { isDeepStrictEqual } from 'node:util';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ConnectionException, codecs, declareTable, openReadOnly } from '../../../src/index.ts';
+import {
+  ConnectionException,
+  codecs,
+  declareTable,
+  open as openStore,
+  openReadOnly,
+  orderedKey,
+} from '../../../src/index.ts';
 import { Fold } from '../../../src/records/types/fold.ts';
 import { EmbeddedScanner } from '../../../src/core/engine/api/scanner.ts';
 import { KeyProbe, KeySpan } from '../../../src/core/engine/read/key_span.ts';
 import { seeded, type SeededRandom } from '../../../src/io/index.ts';
 import { FoldPages } from '../../../src/server/cellar/fold_pages.ts';
 import { BACKENDS, dropAll, uniqueName } from '../../support/backends.ts';
+import { valuesOf } from '../../support/key_parts.ts';
 import { unpackIndexes } from '../../support/old_indexes.ts';
 import { expectPagesIfChecked } from '../../support/page_hits.ts';
 import { seeds } from '../../support/rounds.ts';
-import { DECLARATION, expectedOf, pick, randomKey, randomQuery, randomValues } from './model.ts';
+import {
+  DECLARATION,
+  INTERVALS,
+  expectedOf,
+  pick,
+  randomKey,
+  randomQuery,
+  randomValues,
+} from './model.ts';
 import type { Any, Query, Row } from './model.ts';
 
 const RECORDS = 1500;
@@ -200,6 +217,71 @@ async function compareBesideWriters(db: Any, events: Events, query: Query, flush
   };
   await expect(db.transact(work)).rejects.toBe(rollback);
 }
+
+const KEYS = [
+  ['date'],
+  ['text', 'date'],
+  ['text desc', 'text', 'date desc'],
+  ['date desc', 'int'],
+  ['long desc', 'date', 'text'],
+  ['double desc', 'date', 'long'],
+  ['int', 'date desc', 'bytes'],
+  ['date', 'double'],
+];
+
+test.each(KEYS.map((types) => [types]))(
+  'the parts %j have the totals of the model, in rows and in pages',
+  async (types) => {
+    await using db = await openStore();
+    const random = seeded(seeds(1)[0]!);
+    const parts = types.map((_, i) => `p${i}`);
+    const key: Any = orderedKey(Object.fromEntries(types.map((type, i) => [parts[i], type])));
+    const table: Any = await declareTable(db, {
+      name: 't',
+      key,
+      fields: { at: codecs.date, rank: codecs.int },
+    });
+    const dates = fc.oneof(
+      valuesOf('date'),
+      fc.integer({ min: -9, max: 9 }).map((n) => new Date(n * 1e5)),
+    );
+    const sample = (type: string, numRuns: number) =>
+      fc.sample(type.startsWith('date') ? dates : valuesOf(type), {
+        numRuns,
+        seed: random.int(1e9),
+      });
+    const choices = await Promise.all(
+      types.map((type, i) => sample(type, i === types.length - 1 ? 200 : 5)),
+    );
+    const byKey = new Map<string, Row>();
+    for (const at of await sample('date', 500)) {
+      const row = choices.map((values) => pick(random, values));
+      const values = { rank: random.int(9), ...(random.chance(0.8) && { at }) };
+      byKey.set(String(Array.from(key.encode(row))), { key: row, values });
+    }
+    await table.batch([...byKey.values()].map((row) => ({ put: row.key, values: row.values })));
+    const paged = vi.spyOn(Fold.prototype, 'addPaged');
+    const time = parts[types.findIndex((type) => type.startsWith('date'))];
+    for (let i = 0; i < 120; i++) {
+      const intervals = [time, time, 'at'].map((of) => ({
+        of,
+        every: pick(random, Object.keys(INTERVALS)),
+      }));
+      const some = (all: unknown[]) =>
+        Array.from({ length: random.int(3) }, () => pick(random, all));
+      const groupBy = some([...parts, ...intervals, 'rank']);
+      const options = { groupBy, sum: ['rank'], min: some([...parts, 'at']), max: some(parts) };
+      const query = { options, parts };
+      expectSame(
+        await run(table, query),
+        expectedOf(byKey.values(), query, {}),
+        query,
+        `query ${i}`,
+      );
+    }
+    expect(paged).toHaveBeenCalled();
+  },
+);
 
 test.each(PLANS)('an index that 0.9.0 built has the totals of the model: %s', async (plan) => {
   const machine = await unpackIndexes();

@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterEach, describe, expect, onTestFinished, test, vi, type MockInstance } from 'vitest';
 import { codecs, connect, declareTable, mapOf, open, openShared } from '../../../src/index.ts';
-import { orderedKey, required, startServer, typedTable } from '../../../src/index.ts';
+import { orderedKey, required, startServer, typedTable, withDefault } from '../../../src/index.ts';
 import { Fold } from '../../../src/records/types/fold.ts';
 import { countSpecOf } from '../../../src/base/model/fold_spec.ts';
 import { Groups } from '../../../src/records/types/groups.ts';
@@ -20,7 +20,7 @@ import { WAYS, reach } from '../../support/ways.ts';
 type Any = any;
 
 const { text, int, long, double, date } = codecs;
-const key = orderedKey('text', 'int');
+const key = orderedKey({ tenant: 'text', id: 'int' });
 const fields = { meter: required(text), cents: int, at: date, note: text, ratio: double };
 const EVENTS = { name: 'events', key, fields, indexes: { byMeter: { on: ['meter'] } } } as const;
 
@@ -64,6 +64,17 @@ test.each([
   [{ sum: ['extra'] }, 'Name one key, as extra:KEY'],
   [{ groupBy: ['doc'] }, 'groupBy takes the codecs text, bytes'],
   [{ groupBy: [2] }, '[text, int] has the positions 0 to 1'],
+  [{ sum: ['id'] }, 'Cannot use sum on id: it is a part of the key'],
+  [{ max: ['tenat'] }, "did you mean 'tenant'?"],
+  [{ max: [0] }, 'no such field'],
+  [{ max: [{ of: 'at', every: '5m' }] }, 'no such field'],
+  [{ groupBy: [{ of: 'cents', every: '5m' }] }, 'it is no date'],
+  [{ groupBy: [{ of: 'id', every: '5m' }] }, 'it is no date'],
+  [{ groupBy: [{ every: '5m' }] }, 'name a date'],
+  [{ groupBy: [{ of: 'at', every: '5m', zone: 'UTC' }] }, "Unknown option 'zone' of groupBy"],
+  ...[undefined, null, 300, '300', '0s', '0.1ms', '-5m', '1y', '1mo', `${2 ** 53}ms`].map(
+    (every) => [{ groupBy: [{ of: 'at', every }] }, 'every must be a duration'],
+  ),
   [{ sum: 'cents' }, 'sum must be an array'],
   [{ sum: Array(257).fill('cents') }, 'at most 256 names'],
   [{ limit: 1 }, "Unknown option 'limit' of aggregate"],
@@ -95,6 +106,7 @@ describe.each([...WAYS, 'native'] as const)('on %s', (way) => {
     ['a text that is no UTF-8', 'note', Buffer.of(0xff), { min: ['note'] }],
     ['such a group', 'note', Buffer.of(0xff), { groupBy: ['note'] }],
     ['a time that is no Date', 'at', 2n ** 62n, { min: ['at'] }],
+    ['its interval', 'at', 8_640_000_000_000_001n, { groupBy: [{ of: 'at', every: '1w' }] }],
     ['a key of another form', null, 'x', { sum: ['cents'] }],
   ])('%s throws RangeError, as in a scan', async (_, name, value, options) => {
     const db: Any = await reach(way);
@@ -141,6 +153,43 @@ test('a field that was required later throws for a record that lacks it', async 
   await expect(late.scan({ select: ['cents'] }).toArray()).rejects.toThrow(RangeError);
   await expect(late.aggregate({ sum: ['cents'] })).rejects.toThrow('lacks this required field');
   expect((await late.aggregate({ sum: ['ratio'] })).count).toBe(1);
+});
+
+test.each([
+  ['another header', (row: Buffer) => row.fill(0x31, row.length - 9, row.length - 8)],
+  ['a time that is no Date', (row: Buffer) => row.fill(0xff, row.length - 8)],
+])('a page refuses a key with %s after a good one', async (_, spoil) => {
+  await using db = await open();
+  const timed = orderedKey({ device: 'text', time: 'date' });
+  const table = await declareTable(db, { name: 't', key: timed, fields: { n: int } });
+  const put = (i: number) => ({ put: ['a', new Date(i)] as const, values: { n: i } });
+  // The bad key must begin neither a page nor a step of the scan.
+  await table.batch(Array.from({ length: 1990 }, (_, i) => put(i)));
+  await db
+    .table('t')
+    .put(spoil(Buffer.from(timed.encode(['a', new Date(0)]))), { 'd:n': int.encode(1) });
+  for (let i = 0; i < 20; i++) await table.count({ where: { n: { gte: 0 } } });
+  const [paged, plain] = [
+    vi.spyOn(Fold.prototype, 'addPaged'),
+    vi.spyOn(Fold.prototype, 'addPlain'),
+  ];
+  await expect(table.aggregate({ groupBy: [{ of: 'time', every: '1d' }] })).rejects.toThrow(
+    RangeError,
+  );
+  await expect(table.aggregate({ min: ['time'] })).rejects.toThrow(RangeError);
+  expect([paged.mock.calls.length > 0, plain.mock.calls.length]).toEqual([true, 0]);
+});
+
+test('a default has an interval, and intervals count from the epoch', async () => {
+  await using db = await open();
+  const at = withDefault(date, new Date(-1));
+  const events = await filled(db, 2, { fields: { ...fields, at } });
+  await events.put(['acme', 2], { meter: 'api', at: new Date('1970-01-08') });
+  const groups = await events.aggregate({ groupBy: [{ of: 'at', every: '1w' }], max: ['id'] });
+  expect(groups.map(({ group, count, max }: Any) => [...group, count, max.id])).toEqual([
+    [new Date('1969-12-25'), 2, 1],
+    [new Date('1970-01-08'), 1, 2],
+  ]);
 });
 
 test('doubles are summed with compensation', async () => {
@@ -356,6 +405,15 @@ describe('a server', () => {
     [{}, null],
     [{}, { ...spec, sum: [input] }],
     [{}, { ...spec, groupBy: [0] }],
+    [{}, { ...spec, groupBy: [{ position: 0, type: 'int' }] }],
+    [{}, { ...spec, keyParts: ['int'], min: [{ position: 0, type: 'date' }] }],
+    [{}, { ...spec, keyParts: ['int'], sum: [{ position: 0, type: 'int' }] }],
+    [{}, { ...spec, groupBy: [{ ...input, everyMs: 1 }] }],
+    [{}, { ...spec, min: [{ ...input, type: 'date', everyMs: 1 }] }],
+    ...[0, -1, 0.5, '1', NaN].map((everyMs) => [
+      {},
+      { ...spec, groupBy: [{ ...input, type: 'date', everyMs }] },
+    ]),
     [{}, { ...spec, keyParts: ['word'] }],
     [{}, { ...spec, required: [7] }],
     [{}, { ...spec, min: [{ ...input, ifAbsent: 'zero' }] }],
