@@ -1,7 +1,12 @@
 /** A clock that stands still until a test advances it. */
 import { isDate, realEnv } from '../io/index.ts';
 import type { Clock } from '../io/index.ts';
-import { IllegalArgumentException, shown } from '../base/model/index.ts';
+import {
+  IllegalArgumentException,
+  shown,
+  fromInstant,
+  type TemporalInstant,
+} from '../base/model/index.ts';
 
 /** A clock that a test moves with `advance`, so that TTLs and history expire without waiting. */
 export class TestClock implements Clock {
@@ -10,8 +15,9 @@ export class TestClock implements Clock {
   #advancedMs = 0;
 
   /** Starts at `now`, by default the present. Throws IllegalArgumentException for no valid time. */
-  constructor(now?: Date | number) {
-    this.#startMs = checkMs(isDate(now) ? now.getTime() : (now ?? this.#real.nowMs()), 'now');
+  constructor(now?: Date | TemporalInstant | number) {
+    const time = fromInstant(now);
+    this.#startMs = checkMs(isDate(time) ? time.getTime() : (time ?? this.#real.nowMs()), 'now');
   }
 
   /** Returns the time in Unix milliseconds. */

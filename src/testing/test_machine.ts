@@ -6,13 +6,18 @@ import { openEmbedded } from '../embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../embedded/index.ts';
 import { InlineExecutor, SeededRandom, SimFs, realEnv } from '../io/index.ts';
 import type { Env, FsFault, FsOp } from '../io/index.ts';
-import { IllegalArgumentException, checkOptionNames, shown } from '../base/model/index.ts';
+import {
+  IllegalArgumentException,
+  checkOptionNames,
+  shown,
+  type TemporalInstant,
+} from '../base/model/index.ts';
 import { TestClock, checkMs } from './test_clock.ts';
 
 /** The options of a {@link TestMachine}. */
 export interface TestMachineOptions {
   /** Where the clock starts. Default: the present. */
-  readonly now?: Date | number;
+  readonly now?: Date | TemporalInstant | number;
   /** Decides which unsynced sectors survive a crash. Default 0. */
   readonly seed?: number;
 }

@@ -8,6 +8,7 @@ import {
   normalizeScan,
   shown,
   toItems,
+  fromInstant,
 } from '../model/index.ts';
 import type {
   AsOf,
@@ -36,7 +37,7 @@ export function toRead(options: ReadOptions | undefined): ReadRequest {
   if (options === undefined) return PLAIN_READ;
   const spec = normalizeRead(options);
   if (spec.families === null) refuseEmptyColumns(options);
-  return { spec, asOf: copyArgument(options.asOf) };
+  return { spec, asOf: copyArgument(fromInstant(options.asOf)) };
 }
 
 /** Returns the request for the options of `scan` or `count`. */
@@ -46,7 +47,7 @@ export function toScan(options: ScanOptions | undefined): ScanRequest {
     refuseUnsetPrefix(options);
     if (spec.families === null) refuseEmptyColumns(options);
   }
-  return { spec, asOf: copyArgument(options?.asOf) };
+  return { spec, asOf: copyArgument(fromInstant(options?.asOf)) };
 }
 
 /** Refuses lists that name no column between them, which HBase takes for all columns. */

@@ -7,6 +7,7 @@ import {
   isTexts,
   ofType,
   shown,
+  fromInstant,
 } from '../model/index.ts';
 import type { CheckedCall, OptionRule, OptionRules } from '../model/index.ts';
 import type { CallCheck, CallChecks } from './call_checks.ts';
@@ -27,7 +28,8 @@ const atLeast = (least: number): OptionRule => [
   (value) => typeof value === 'number' && value >= least,
 ];
 const isTime = (value: unknown): boolean =>
-  typeof value === 'bigint' || Number.isFinite((value as Partial<Date> | null)?.getTime?.());
+  typeof value === 'bigint' ||
+  Number.isFinite((fromInstant(value) as Partial<Date> | null)?.getTime?.());
 
 const [FLAG, TEXT, OBJECT] = [ofType('boolean'), ofType('string'), ofType('object')];
 /** The operation checks the value itself, before any change. */

@@ -269,7 +269,7 @@ export function columnCountGetFilter(limit: number): FilterSpec {
  * off by default, it seeks from one timestamp to the next, and may then pass over delete markers.
  */
 export function timestampsFilter(
-  timestamps: readonly Exclude<Timestamp, Date>[],
+  timestamps: readonly Exclude<Timestamp, object>[],
   options: { readonly canHint?: boolean } = {},
 ): FilterSpec {
   return withOptions({ type: 'TimestampsFilter', timestamps }, options);

@@ -1,6 +1,7 @@
 /** Converts the times in the options of an export, for this process and for a server. */
 import { isDate } from '../../io/index.ts';
 import { toTimestamp } from './values.ts';
+import { fromInstant } from './temporal.ts';
 
 /**
  * Returns the options with their times as bigints. A time may be negative, as in recipes for HBase.
@@ -9,7 +10,7 @@ import { toTimestamp } from './values.ts';
 export function withExportTimes<T extends object>(given: T): T {
   let options = given;
   for (const name of ['startTime', 'endTime']) {
-    const time = (given as Readonly<Record<string, unknown>>)[name];
+    const time = fromInstant((given as Readonly<Record<string, unknown>>)[name]);
     if (!isDate(time) && !Number.isSafeInteger(time)) continue;
     const ms = Number(time);
     options = { ...options, [name]: ms < 0 ? BigInt(ms) : toTimestamp(time as Date, name) };

@@ -176,7 +176,7 @@ export type FilterSpec =
   | { readonly type: 'ColumnCountGetFilter'; readonly limit: number }
   | {
       readonly type: 'TimestampsFilter';
-      readonly timestamps: readonly Exclude<Timestamp, Date>[];
+      readonly timestamps: readonly Exclude<Timestamp, object>[];
       /** Seeks from one wanted timestamp to the next; may pass over markers, as HBase says of it. */
       readonly canHint?: boolean;
     }

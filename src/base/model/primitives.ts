@@ -1,11 +1,12 @@
 /** The values that requests are made of. */
+import type { TemporalInstant } from './temporal.ts';
 
 /** A row key, qualifier or other byte string. A string stands for its UTF-8 bytes. */
 export type Bytes = Uint8Array | string;
 /** A value to store: bytes, a string's UTF-8, or a bigint as 8 bytes big-endian (HBase's `Bytes.toBytes(long)`). */
 export type Value = Uint8Array | string | bigint;
-/** A cell timestamp: Unix milliseconds as a `bigint` or a safe integer, or a `Date`. */
-export type Timestamp = bigint | number | Date;
+/** A cell timestamp: Unix milliseconds as a `bigint` or a safe integer, a `Date` or an instant. */
+export type Timestamp = bigint | number | Date | TemporalInstant;
 /**
  * A column: `'family:qualifier'`, split at the first colon, or a pair for a binary qualifier. In
  * the `columns` of a read, `'family'` means the whole family.

@@ -1,11 +1,12 @@
 /**
  * The arguments of reads and writes. Bytes are a `Uint8Array` or a string (UTF-8). A column is
  * `family:qualifier`, split at the first colon, or a `[family, qualifier]` pair. A timestamp is
- * milliseconds, as a `bigint` or a safe integer, or a Date.
+ * milliseconds, as a `bigint` or a safe integer, a Date or a Temporal.Instant.
  */
 
 import type { FilterInput } from './filter_spec.ts';
 import type { Bytes, Column, CompareOperator, Timestamp, Value } from './primitives.ts';
+import type { TemporalInstant } from './temporal.ts';
 
 export type { Bytes, Column, CompareOperator, Timestamp, Value } from './primitives.ts';
 export { COMPARE_OPERATORS, isCompareOperator } from './primitives.ts';
@@ -140,10 +141,10 @@ export interface TimeRange {
 export type Isolation = 'READ_COMMITTED' | 'READ_UNCOMMITTED';
 
 /**
- * The point in time of a read: a TSO, a `Date`, which includes every commit of its millisecond, or
+ * The point in time of a read: a TSO, a `Date` or an instant, which includes every commit of its millisecond, or
  * `'now'`.
  */
-export type AsOf = bigint | Date | 'now';
+export type AsOf = bigint | Date | TemporalInstant | 'now';
 
 /** Selects the columns and versions that a get or scan returns. */
 export interface ReadOptions {

@@ -6,7 +6,6 @@ import type { ReplayOptions, ReplayReport } from '../../tools/export/index.ts';
 import { FileNotFoundException, FolderLockedException, StoreException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { DataLayout, logBoundsOf, readManifest } from '../../storage/manifest/index.ts';
-import type { AsOf } from '../../base/model/index.ts';
 import { tsoAsOf, tsoFrom } from '../../storage/tso/index.ts';
 import {
   LogReader,
@@ -40,8 +39,8 @@ they had; tables must be there. With --hfiles they go into a folder for a bulk l
   cellar wal replay /backups --from 2026-05-01T00:00:00Z --to 2026-05-02T00:00:00Z --hfiles out`;
 
 interface RangeFlags extends GlobalOptions {
-  readonly from?: AsOf;
-  readonly to?: AsOf;
+  readonly from?: ReturnType<typeof parseAsOf>;
+  readonly to?: ReturnType<typeof parseAsOf>;
 }
 
 /** Adds the group `wal` to the program. */
@@ -61,13 +60,13 @@ function rangeOptions(command: Command): Command {
     .option('--to <TIME>', 'up to this TSO or time', parseAsOf);
 }
 
-function firstTso(from: AsOf = 0n): bigint {
+function firstTso(from: ReturnType<typeof parseAsOf> = 0n): bigint {
   if (from === 'now')
     throw new UsageError('--from is a TSO or a time: the log has nothing after now');
   return from instanceof Date ? tsoFrom(from.getTime()) : from;
 }
 
-const lastTso = (to: AsOf | undefined): bigint | null =>
+const lastTso = (to: ReturnType<typeof parseAsOf> | undefined): bigint | null =>
   to === undefined || to === 'now' ? null : to instanceof Date ? tsoAsOf(to.getTime()) : to;
 
 /** Throws FileNotFoundException unless a store is there. */

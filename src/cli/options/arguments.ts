@@ -2,7 +2,7 @@
 import { fromStringBinary } from '../../base/cell/index.ts';
 import { realEnv } from '../../io/index.ts';
 import { TIME_FORMS, parseDuration, parseTime } from '../../base/model/index.ts';
-import type { AsOf, Column, TimeRange } from '../../base/model/index.ts';
+import type { Column, TimeRange } from '../../base/model/index.ts';
 import { UsageError } from '../runtime/context.ts';
 
 /** A 64-bit number in decimal digits. */
@@ -54,7 +54,7 @@ export function parseTimeRange(text: string): TimeRange {
 }
 
 /** Parses a TSO or a time, which is local unless it has a zone. Throws UsageError. */
-export function parseAsOf(text: string): AsOf {
+export function parseAsOf(text: string): bigint | Date | 'now' {
   const time = parseTime(text, realEnv().clock.nowMs(), 'local');
   if (time !== null) return time;
   throw new UsageError(`'${text}' is neither a TSO nor a time: give ${TIME_FORMS}`);

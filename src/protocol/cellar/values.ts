@@ -17,6 +17,7 @@ import {
   isTimeValue,
   requireObject,
   shown,
+  fromInstant,
 } from '../../base/model/index.ts';
 import { hiddenMembersOf, withHiddenMembers } from '../../base/model/argument_copy.ts';
 import { MalformedMessageException } from '../hbase/errors.ts';
@@ -165,7 +166,7 @@ function writeObject(
   writer.begin(OBJECT);
   for (const name in value) {
     write(writer, name, depth);
-    write(writer, (value as Record<string, unknown>)[name], depth + 1, withGetters);
+    write(writer, fromInstant((value as Record<string, unknown>)[name]), depth + 1, withGetters);
   }
   writer.end();
 }

@@ -2,7 +2,13 @@
 import { ROW_LENGTH_MAX, afterPrefix, compareBytes } from '../../base/cell/index.ts';
 import { StoreException, andThen } from '../../io/index.ts';
 import { ONLY_VALUES, justAfter, withOnlyValues } from '../../base/model/index.ts';
-import type { IndexEntries, PortableTable, Result, ScanSpec } from '../../base/model/index.ts';
+import type {
+  IndexEntries,
+  PortableTable,
+  Result,
+  ScanSpec,
+  AsOf,
+} from '../../base/model/index.ts';
 import type { SteadyReads } from '../../base/model/index.ts';
 import type { EntryBounds } from '../../base/model/saved_types/indexes/entry_test.ts';
 import { countUpTo } from '../pages.ts';
@@ -31,7 +37,7 @@ export const entryReadOf = <T extends object>(options: T, plan: RecordRead): T =
 /** Returns reads as of a TSO or a time. Without `asOf`, each read has its own read point. */
 export function steadyReadsOf(
   table: Pick<PortableTable, 'getMany' | 'scan'>,
-  asOf: bigint | Date | undefined,
+  asOf: AsOf | undefined,
   release: () => void = () => undefined,
 ): SteadyReads {
   const at = <T>(options: T): T => (asOf === undefined ? options : { ...options, asOf });

@@ -9,6 +9,7 @@ import {
   deadlineText,
   fieldTypeIn,
   readSavedTypes,
+  fromInstant,
 } from '../../../base/model/index.ts';
 import type { AsOf, Cell, Result, SavedTypes, TypesHolder } from '../../../base/model/index.ts';
 import { byteTextOf, keyTextOf, rowOf } from './byte_text.ts';
@@ -126,7 +127,7 @@ async function readIndexPage(
 
 function asOfJson(asOf: AsOf | undefined): { as_of?: string } {
   if (asOf === undefined || asOf === 'now') return {};
-  return { as_of: typeof asOf === 'bigint' ? String(asOf) : asOf.toISOString() };
+  return { as_of: typeof asOf === 'bigint' ? String(asOf) : fromInstant(asOf).toISOString() };
 }
 
 interface RowFormat {

@@ -2,7 +2,11 @@
 import type { Env } from '../../../io/index.ts';
 import { resolvePlace } from '../../../storage/manifest/index.ts';
 import type { ManifestReader } from '../../../storage/manifest/index.ts';
-import { canonicalTableName } from '../../../base/model/index.ts';
+import {
+  canonicalTableName,
+  fromInstant,
+  type TemporalInstant,
+} from '../../../base/model/index.ts';
 import { chooseChain } from '../chain/chains.ts';
 import type { BackupSet, ChosenChain } from '../chain/chains.ts';
 import { Timelines, linesText, storeText, timelineOf } from '../chain/timelines.ts';
@@ -20,7 +24,7 @@ export interface ChoiceOptions {
    * The point in time to restore: a TSO, or a time, which includes all commits of its millisecond.
    * Default: the newest state.
    */
-  readonly asOf?: bigint | Date;
+  readonly asOf?: bigint | Date | TemporalInstant;
   /** The backup whose chain is used. Default: the newest that covers `asOf`. */
   readonly id?: string;
   /**
@@ -56,7 +60,8 @@ export async function chooseForRestore(
   target: ExistingStore | null,
   options: ChoiceOptions,
 ): Promise<RestoreChoice> {
-  const { id = null, asOf = null, store } = options;
+  const { id = null, store } = options;
+  const asOf = fromInstant(options.asOf ?? null);
   const tables = options.tables?.map(canonicalTableName) ?? null;
   const marks = await readMarks(env, set.dir);
   const linesOf: LinesOf = (backups) => new Timelines(backups, marks).lines();

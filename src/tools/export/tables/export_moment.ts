@@ -10,7 +10,7 @@ import type {
 } from '../../../client/index.ts';
 import { notOnHBase } from '../../../client/index.ts';
 import type { Env } from '../../../io/index.ts';
-import { IllegalArgumentException, isOnHBase } from '../../../base/model/index.ts';
+import { IllegalArgumentException, isOnHBase, fromInstant } from '../../../base/model/index.ts';
 import type { AsOf, Connection } from '../../../base/model/index.ts';
 import { physicalMsOf, tsoAsOf } from '../../../storage/tso/index.ts';
 import { ReadOnlyConnection } from '../views/read_only.ts';
@@ -88,7 +88,7 @@ async function pinnedMoment(
     // Export nothing that a crash could still undo.
     await store.sync();
     // 'now' would be a different TSO for each region.
-    const asOf = options.asOf === 'now' ? undefined : options.asOf;
+    const asOf = options.asOf === 'now' ? undefined : fromInstant(options.asOf);
     const shown = store instanceof ReadOnlyConnection ? store.moment : null;
     const tso = asOf instanceof Date ? tsoAsOf(asOf.getTime()) : (asOf ?? shown ?? pin.tso);
     const ms = physicalMsOf(tso);

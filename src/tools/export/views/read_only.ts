@@ -21,7 +21,7 @@ import {
   refuseBucket,
   resolveDataFolder,
 } from '../../../storage/manifest/index.ts';
-import { DoNotRetryIOException } from '../../../base/model/index.ts';
+import { DoNotRetryIOException, type TemporalInstant } from '../../../base/model/index.ts';
 import { BACKUP_MANIFEST } from '../../backup/chain/format.ts';
 import { holdsBackups } from '../../backup/chain/chains.ts';
 import { leaseBackups } from '../../backup/manage/readers.ts';
@@ -42,7 +42,7 @@ export interface ReadOnlyOptions extends WorkOptions {
    * For a backup, the point in time to show. Default: the newest state. Reads of a data folder have
    * their own `asOf`.
    */
-  readonly asOf?: bigint | Date;
+  readonly asOf?: bigint | Date | TemporalInstant;
   /**
    * For a folder of backups, the backup whose chain is shown. Default: the newest that covers
    * `asOf`.
