@@ -21,8 +21,10 @@ import {
   refuseOptions,
   IllegalArgumentException,
   TransactionException,
+  fromDuration,
 } from '../base/model/index.ts';
 import type { LoadOperation, TransactionName, Transactions } from '../base/model/index.ts';
+import type { TemporalDuration } from '../base/model/temporal.ts';
 import { sizeOf } from './buffered_writer.ts';
 import { retrying } from './http/retry.ts';
 
@@ -80,18 +82,18 @@ export interface ExactlyOnceOptions {
    * The time allowed for each transaction from begin to prepare. Default: the server's setting
    * `stream_load_default_timeout_second`.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | TemporalDuration;
   /**
    * The time allowed for each transaction from prepare to commit. Default: the server's setting
    * `prepared_transaction_default_timeout_second`.
    */
-  readonly preparedTimeoutMs?: number;
+  readonly preparedTimeoutMs?: number | TemporalDuration;
   /** The most operations in one request. Default 1000; large rows are sent sooner. */
   readonly batchRows?: number;
   /** How long an operation before `prepare` is retried without a response. Default 30000. */
-  readonly retryForMs?: number;
+  readonly retryForMs?: number | TemporalDuration;
   /** How long commits are retried. Default: the option `preparedTimeoutMs`, or else one day. */
-  readonly commitForMs?: number;
+  readonly commitForMs?: number | TemporalDuration;
   /**
    * Continues even if a later checkpoint was already committed, which writes its rows again.
    * Default false.
@@ -160,6 +162,8 @@ export class ExactlyOnceWriter {
   readonly #env: NonNullable<ExactlyOnceOptions['env']>;
   readonly #subtask: number;
   readonly #parallelism: number;
+  readonly #retryForMs: number;
+  readonly #commitForMs: number;
   /** Servers that were fenced and cleaned, by address. */
   readonly #ready = new Map<string, Pinned>();
   #checkpointId: number;
@@ -175,6 +179,8 @@ export class ExactlyOnceWriter {
     this.#env = options.env ?? realEnv({ workersMax: 0 });
     this.#subtask = options.subtask ?? 0;
     this.#parallelism = options.parallelism ?? 1;
+    this.#retryForMs = fromDuration(options.retryForMs ?? RETRY_MS);
+    this.#commitForMs = fromDuration(options.commitForMs ?? options.preparedTimeoutMs ?? COMMIT_MS);
     this.#checkpointId = options.restored?.checkpointId ?? 0;
   }
 
@@ -384,7 +390,7 @@ export class ExactlyOnceWriter {
     const label = `${this.producer}-${this.#checkpointId + 1}-${server.epoch}`;
     const { namespace, timeoutMs, preparedTimeoutMs, servers } = this.#options;
     const requestId = this.#randomId();
-    const retryForMs = this.#options.retryForMs ?? RETRY_MS;
+    const retryForMs = this.#retryForMs;
     const forMs = servers.length === 1 ? retryForMs : Math.min(retryForMs, NEXT_SERVER_MS);
     const begun = await retrying(this.#env, forMs, () =>
       server.transactions.begin({
@@ -479,11 +485,8 @@ export class ExactlyOnceWriter {
 
   async #commitOne(committable: Committable): Promise<void> {
     const { label } = committable;
-    const { commitForMs, preparedTimeoutMs } = this.#options;
     try {
-      await retrying(this.#env, commitForMs ?? preparedTimeoutMs ?? COMMIT_MS, () =>
-        this.#commitAnywhere(committable),
-      );
+      await retrying(this.#env, this.#commitForMs, () => this.#commitAnywhere(committable));
     } catch (error) {
       if (!(error instanceof TransactionException) || error.retryable) throw error;
       throw new ExactlyOnceException(
@@ -542,7 +545,7 @@ export class ExactlyOnceWriter {
 
   /** Repeats the same verb while no answer comes: silence decides nothing. */
   #retry<T>(verb: () => Promise<T>): Promise<T> {
-    return retrying(this.#env, this.#options.retryForMs ?? RETRY_MS, verb);
+    return retrying(this.#env, this.#retryForMs, verb);
   }
 }
 

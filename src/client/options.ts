@@ -10,8 +10,9 @@ import {
   requireText,
   shown,
   checkSignal,
+  fromDuration,
 } from '../base/model/index.ts';
-import type { Durability } from '../base/model/index.ts';
+import type { Durability, TemporalDuration } from '../base/model/index.ts';
 import { toDurability } from '../base/mutation/index.ts';
 import type { ApiCredentials } from './http/index.ts';
 
@@ -21,7 +22,7 @@ export interface OperationLimits {
    * The time for one operation. Default 180,000, which outlasts HBase's default ZooKeeper session
    * of a dead server. In `withOptions`, the default is the connection's own limit.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | TemporalDuration;
   /** Aborts the operations, which then throw the signal's reason. */
   readonly signal?: AbortSignal;
 }
@@ -39,11 +40,11 @@ export interface KerberosOptions {
 /** The options of {@link connect}. */
 export interface ConnectOptions {
   /** The time for one operation, retries included. Default 180,000. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | TemporalDuration;
   /** The time for one call to a region server or master. Default 60,000. */
-  readonly callTimeoutMs?: number;
+  readonly callTimeoutMs?: number | TemporalDuration;
   /** The time for `connect` itself, and for opening each socket. Default 10,000. */
-  readonly connectTimeoutMs?: number;
+  readonly connectTimeoutMs?: number | TemporalDuration;
   /** Aborts `connect` itself. Operations take a signal through `withOptions`. */
   readonly signal?: AbortSignal;
   /**
@@ -219,7 +220,7 @@ export function parseSettings(options: ConnectOptions): Settings {
 }
 
 /** Returns the option `timeoutMs`, or its default. */
-export const parseTimeout = (given: number | undefined): number =>
+export const parseTimeout = (given: OperationLimits['timeoutMs']): number =>
   duration(given, 'timeoutMs', 180_000);
 
 export interface Limits {
@@ -250,7 +251,8 @@ export function withSignal(limits: Limits, signal: AbortSignal | undefined): Lim
   return { ...limits, signal: limits.signal ? AbortSignal.any([signal, limits.signal]) : signal };
 }
 
-function duration(value: number | undefined, name: string, absent: number): number {
+function duration(given: OperationLimits['timeoutMs'], name: string, absent: number): number {
+  const value = fromDuration(given);
   if (value === undefined) return absent;
   if (typeof value === 'number' && value > 0) return value;
   throw new IllegalArgumentException(

@@ -12,11 +12,12 @@ import {
   parseDuration,
   refuseMinutes,
 } from '../base/model/index.ts';
+import { fromDuration, isDuration, type TemporalDuration } from '../base/model/temporal.ts';
 import { parseAmount } from './named_options.ts';
 
 /**
  * The option `backup` of {@link open}, which keeps a store backed up while it is open. A duration
- * is a number of milliseconds, or a text with a unit: `30s`, `5m`, `12h`, `7d`, `4w`.
+ * is a number of milliseconds, a `Temporal.Duration`, or a text with a unit: `30s`, `5m`, `7d`.
  */
 export interface BackupScheduleOptions {
   /**
@@ -25,11 +26,11 @@ export interface BackupScheduleOptions {
    */
   readonly to: string;
   /** The interval of incremental backups. Default: one minute. */
-  readonly every?: number | string | undefined;
+  readonly every?: number | string | TemporalDuration | undefined;
   /** How far back the store stays restorable, always with a unit other than `m`. Default: seven days. */
-  readonly keep?: string | undefined;
+  readonly keep?: string | TemporalDuration | undefined;
   /** How long `close` waits for the last backup. Default: ten seconds. */
-  readonly closeTimeout?: number | string | undefined;
+  readonly closeTimeout?: number | string | TemporalDuration | undefined;
   /**
    * The WAL that is kept for a folder that takes no backups. Beyond it the chain ends, and the next
    * backup is a full one. Default: the size of the store's files, and at least 1 GiB.
@@ -45,7 +46,7 @@ export interface BackupScheduleOptions {
    * With `restoreIfMissing`: how long a start waits after the last store was killed. It waits ten
    * times as long for one that is running. Default: 30 seconds.
    */
-  readonly lease?: number | string | undefined;
+  readonly lease?: number | string | TemporalDuration | undefined;
   /** AWS's SDK for a bucket. Default: the installed package, which a bundle does not find. */
   readonly s3?: S3Options | undefined;
 }
@@ -119,6 +120,7 @@ function parseDestination(to: unknown, fs: FileSystem): string {
 
 /** A number that was meant as seconds would erase nearly all backups. */
 function parseKeep(keep: unknown): number {
+  if (isDuration(keep)) return parseAtLeast('keep', 'ms', keep, KEEP_MS_MIN);
   if (typeof keep !== 'string') {
     throw new IllegalArgumentException(
       `backup.keep needs its unit: write a duration such as 30d (s, h, d, w), not ${shown(keep)}`,
@@ -128,13 +130,16 @@ function parseKeep(keep: unknown): number {
   return parseAtLeast('keep', 'ms', keep, KEEP_MS_MIN);
 }
 
-function parseAtLeast(name: string, unit: string, given: number | string, least: number): number {
+type Amount = number | string | TemporalDuration;
+
+function parseAtLeast(name: string, unit: string, given: Amount, least: number): number {
   if (unit === 'ms' && typeof given === 'string' && parseDuration(given) === null) {
     throw new IllegalArgumentException(
       `backup.${name} must be ${DURATION_FORMS}, not ${shown(given)}`,
     );
   }
-  const amount = typeof given === 'string' ? parseAmount(`backup.${name}`, unit, given) : given;
+  const amount =
+    typeof given === 'string' ? parseAmount(`backup.${name}`, unit, given) : fromDuration(given);
   if (Number.isSafeInteger(amount) && amount >= least) return amount;
   throw new IllegalArgumentException(
     `backup.${name} must be a whole number of at least ${least} ${unit}, not ${shown(given)}`,

@@ -6,6 +6,7 @@ import type { StoreOptions } from '../embedded/index.ts';
 import { settingsOf } from '../core/engine/index.ts';
 import { realEnv } from '../io/index.ts';
 import { IllegalArgumentException, Mistakes, requireObject, shown } from '../base/model/index.ts';
+import type { TemporalDuration } from '../base/model/temporal.ts';
 import { CONNECTION_LOGGERS } from '../base/calls/index.ts';
 import { checkTransactionKnobs } from '../core/two_phase/index.ts';
 import { BackupSchedule } from '../tools/backup/index.ts';
@@ -35,7 +36,7 @@ const ONLY_FOR_OPEN = [
  */
 export interface SharedOptions extends Omit<StoreOptions, (typeof ONLY_FOR_OPEN)[number]> {
   /** How long the open, or an operation, waits for a holder in another process. Default 180,000. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | TemporalDuration;
   /**
    * Whether this caller answers its reads, and runs its transactions, on the holder's files once it
    * reads much. The results are the same, and its own `blockCacheBytes` and `memstoreBytes` bound the memory. Default true.

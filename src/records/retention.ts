@@ -2,10 +2,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '../io/index.ts';
 import { IllegalArgumentException, NoSuchColumnFamilyException } from '../base/model/index.ts';
-import { TTL_FOREVER, TYPES_ATTRIBUTE } from '../base/model/index.ts';
+import { TTL_FOREVER, TYPES_ATTRIBUTE, isDuration } from '../base/model/index.ts';
 import { alterTypes, formatDuration, mapsOfFamily } from '../base/model/index.ts';
-import { parseDuration, readSavedTypes, shown, typesTextWithExpiry } from '../base/model/index.ts';
+import { readSavedTypes, shown, toMs, typesTextWithExpiry } from '../base/model/index.ts';
 import type { FamilySpec, PortableConnection, TableSchema } from '../base/model/index.ts';
+import type { TemporalDuration } from '../base/model/temporal.ts';
 import { familyTtlMs, planExpiry, readExpiryRule } from './expiry/expiry_rule.ts';
 import { planIndexes } from './indexes/index_admin.ts';
 
@@ -17,7 +18,7 @@ type Retention = Partial<Record<'VERSIONS' | 'TTL', string>>;
 interface Declared {
   readonly name: string;
   readonly versions?: number;
-  readonly ttl?: number | string;
+  readonly ttl?: number | string | TemporalDuration;
   readonly expiry?: unknown;
 }
 
@@ -39,7 +40,7 @@ export function retentionOf({ name, versions, ttl, expiry }: Declared): {
   }
   if (ttl === undefined || ttl === 'keep') return { retention, ttl: undefined };
   // HBase and Redis count seconds, and JavaScript milliseconds, so a number could be either.
-  const ms = typeof ttl === 'string' ? (parseDuration(ttl) ?? NaN) : ttl === Infinity ? ttl : NaN;
+  const ms = typeof ttl === 'string' || isDuration(ttl) || ttl === Infinity ? toMs(ttl) : NaN;
   if (!isCount(ms / 1000)) {
     refuse(
       `ttl must be whole seconds with a unit (s, m for minutes, h, d, w), such as '30d', or Infinity or 'keep', not ${shown(ttl)}`,

@@ -1,12 +1,13 @@
 /** A clock that stands still until a test advances it. */
 import { isDate, realEnv } from '../io/index.ts';
 import type { Clock } from '../io/index.ts';
+import { IllegalArgumentException, shown } from '../base/model/index.ts';
 import {
-  IllegalArgumentException,
-  shown,
   fromInstant,
   type TemporalInstant,
-} from '../base/model/index.ts';
+  fromDuration,
+  type TemporalDuration,
+} from '../base/model/temporal.ts';
 
 /** A clock that a test moves with `advance`, so that TTLs and history expire without waiting. */
 export class TestClock implements Clock {
@@ -34,8 +35,8 @@ export class TestClock implements Clock {
   }
 
   /** Lets `ms` pass. Throws IllegalArgumentException unless it is a whole number of at least 0. */
-  advance(ms: number): void {
-    this.#advancedMs += checkMs(ms, 'The step');
+  advance(ms: number | TemporalDuration): void {
+    this.#advancedMs += checkMs(fromDuration(ms), 'The step');
   }
 
   /** @internal Sets the time, for a fixture's reset. The monotonic time does not go back. */

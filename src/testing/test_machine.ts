@@ -6,12 +6,12 @@ import { openEmbedded } from '../embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../embedded/index.ts';
 import { InlineExecutor, SeededRandom, SimFs, realEnv } from '../io/index.ts';
 import type { Env, FsFault, FsOp } from '../io/index.ts';
+import { IllegalArgumentException, checkOptionNames, shown } from '../base/model/index.ts';
 import {
-  IllegalArgumentException,
-  checkOptionNames,
-  shown,
   type TemporalInstant,
-} from '../base/model/index.ts';
+  fromDuration,
+  type TemporalDuration,
+} from '../base/model/temporal.ts';
 import { TestClock, checkMs } from './test_clock.ts';
 
 /** The options of a {@link TestMachine}. */
@@ -84,8 +84,8 @@ export class TestMachine {
    * the machine's open stores: maintenance, time-outs of transactions and automatic backups.
    * Throws IllegalArgumentException unless `ms` is a whole number of at least 0.
    */
-  async elapse(ms: number): Promise<void> {
-    let leftMs = checkMs(ms, 'The step');
+  async elapse(ms: number | TemporalDuration): Promise<void> {
+    let leftMs = checkMs(fromDuration(ms), 'The step');
     do {
       this.clock.advance(Math.min(leftMs, STEP_MS));
       for (const runDue of this.#env.dueWork ?? []) await runDue();

@@ -1,5 +1,6 @@
 /** The public types of the change feed. */
 import type { Bytes } from './requests.ts';
+import type { TemporalDuration } from './temporal.ts';
 
 /** The type of a cell in the change feed: a put, or one of HBase's delete markers. */
 export type ChangeType = 'Put' | 'Delete' | 'DeleteColumn' | 'DeleteFamily' | 'DeleteFamilyVersion';
@@ -93,5 +94,5 @@ export interface ChangesOptions {
   /** Ends the feed without an error when it is aborted. */
   readonly signal?: AbortSignal;
   /** Returns a watermark after this many idle milliseconds. Default 0: only at the end. */
-  readonly heartbeatMs?: number;
+  readonly heartbeatMs?: number | TemporalDuration;
 }

@@ -8,6 +8,7 @@
 import type { Admin, PortableAdmin } from './admin_api.ts';
 import type { FileDescription, PortableRegion, RegionDescription, StoreStatus } from './status.ts';
 import type { PortableTable, Table } from './table_api.ts';
+import type { TemporalDuration } from './temporal.ts';
 
 /**
  * The methods that every connection has. A program typed against this interface runs on an embedded
@@ -81,7 +82,7 @@ export interface SnapshotOptions {
   /** A free text that `listPins` and `status` show. Default: empty. */
   readonly owner?: string;
   /** The pin expires after this time. Default: one hour, or never for a named pin. */
-  readonly leaseMs?: number;
+  readonly leaseMs?: number | TemporalDuration;
 }
 
 /**

@@ -1,10 +1,11 @@
 /** Durations in options. */
 import { IllegalArgumentException } from './errors.ts';
 import { UNIT_MS, parseDuration } from './times.ts';
+import { fromDuration, type TemporalDuration } from './temporal.ts';
 
-/** Returns a text's milliseconds, or NaN if it is no duration. Any other value is returned as it is. */
-export const toMs = (given: number | string): number =>
-  typeof given === 'string' ? (parseDuration(given) ?? NaN) : given;
+/** Returns the milliseconds of a text, NaN if it is no duration, and otherwise as `fromDuration`. */
+export const toMs = (given: number | string | TemporalDuration): number =>
+  typeof given === 'string' ? (parseDuration(given) ?? NaN) : fromDuration(given);
 
 /** Throws IllegalArgumentException if a retention of backups has an `m`, which other programs read as months. */
 export function refuseMinutes(name: string, text: string): void {
@@ -19,9 +20,9 @@ const RETENTIONS_IN_SECONDS = ['binlog_ttl_seconds', 'label_keep_max_second'];
 
 /** Returns a setting's value, in seconds if it is a retention and has a unit. */
 export function resolveSettingUnit(name: string, given: unknown): unknown {
-  const ms =
-    RETENTIONS_IN_SECONDS.includes(name) && typeof given === 'string' ? parseDuration(given) : null;
-  return ms === null ? given : ms / UNIT_MS.s;
+  if (!RETENTIONS_IN_SECONDS.includes(name)) return given;
+  const ms = typeof given === 'string' ? parseDuration(given) : null;
+  return ms === null ? fromDuration(given, UNIT_MS.s) : ms / UNIT_MS.s;
 }
 
 /** Returns milliseconds in the largest unit that divides them, such as `30d`. */

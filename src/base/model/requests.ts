@@ -6,7 +6,7 @@
 
 import type { FilterInput } from './filter_spec.ts';
 import type { Bytes, Column, CompareOperator, Timestamp, Value } from './primitives.ts';
-import type { TemporalInstant } from './temporal.ts';
+import type { TemporalInstant, TemporalDuration } from './temporal.ts';
 
 export type { Bytes, Column, CompareOperator, Timestamp, Value } from './primitives.ts';
 export { COMPARE_OPERATORS, isCompareOperator } from './primitives.ts';
@@ -27,7 +27,7 @@ export interface CellInput {
   /** Default: the time of the commit. */
   readonly ts?: Timestamp;
   /** The cell's time to live, as in `MutationOptions`. It can only shorten the family's TTL. */
-  readonly ttl?: number | string;
+  readonly ttl?: number | string | TemporalDuration;
 }
 
 /** The cells of a write: values by `family:qualifier`, or a list of cells. */
@@ -42,7 +42,7 @@ export interface AmountInput {
   /** Timestamp of the cell if the column has none yet; see `IncrementOptions`. */
   readonly ts?: Timestamp;
   /** The new cell's time to live, as in `MutationOptions`. */
-  readonly ttl?: number | string;
+  readonly ttl?: number | string | TemporalDuration;
 }
 
 /** The amounts of an increment: by `family:qualifier`, or as a list. */
@@ -56,7 +56,7 @@ export interface MutationOptions {
    * The time to live of all cells: milliseconds, or a text with a unit, such as `'30d'`. Default:
    * only the family's TTL applies.
    */
-  readonly ttl?: number | string;
+  readonly ttl?: number | string | TemporalDuration;
   /** Overrides the durability of the family, table and store. */
   readonly durability?: Durability;
   /** Makes the write idempotent: a repeat within 30 minutes returns the first result. */

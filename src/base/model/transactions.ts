@@ -9,12 +9,13 @@ import type {
   Bytes,
   DeleteSpec,
   Durability,
+  MutationOptions,
   ReadOptions,
   ScanOptions,
-  Timestamp,
   Values,
 } from './requests.ts';
 import type { Result } from './result.ts';
+import type { TemporalDuration } from './temporal.ts';
 
 /**
  * The state of a two-phase transaction. It goes from OPEN through PREPARED to COMMITTED or ABORTED.
@@ -55,18 +56,18 @@ export interface TransactionOptions {
    * The time allowed from begin to prepare. Default: the setting
    * `stream_load_default_timeout_second`.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | TemporalDuration;
   /**
    * The time allowed after the last load or read, or 0 for no limit. Default: the setting
    * `idle_transaction_timeout`.
    */
-  readonly idleTimeoutMs?: number;
+  readonly idleTimeoutMs?: number | TemporalDuration;
   /**
    * The time allowed from prepare to commit or rollback. Default: the setting
    * `prepared_transaction_default_timeout_second` or, with the isolation `snapshot`,
    * `txn_snapshot_prepared_timeout_second`.
    */
-  readonly preparedTimeoutMs?: number;
+  readonly preparedTimeoutMs?: number | TemporalDuration;
   /** How the transaction treats concurrent writes. Default `blind`. */
   readonly isolation?: TransactionIsolation;
   /**
@@ -100,7 +101,7 @@ export type LoadOperation =
       readonly table?: string;
       readonly put: Bytes;
       readonly values: Values;
-      readonly options?: { readonly ts?: Timestamp; readonly ttl?: number | string };
+      readonly options?: Pick<MutationOptions, 'ts' | 'ttl'>;
     }
   | { readonly table?: string; readonly delete: Bytes; readonly spec?: DeleteSpec };
 
@@ -142,7 +143,7 @@ export interface ExpectedCounts {
 /** The options of {@link Transactions.prepare}. */
 export interface PrepareOptions {
   /** The time allowed until commit or rollback. Default: the one that applied at `begin`. */
-  readonly preparedTimeoutMs?: number;
+  readonly preparedTimeoutMs?: number | TemporalDuration;
   /** The counts that the transaction must have. By default none are checked. */
   readonly expect?: ExpectedCounts;
   /** The producer's epoch, as `fence` returned it. */

@@ -209,20 +209,22 @@ function toCellTimestamp(ts: Timestamp | undefined): bigint | null {
   return ts === undefined ? null : toTimestamp(ts, 'ts');
 }
 
+type Ttl = NonNullable<MutationOptions['ttl']>;
+
 /**
  * The `ttl` of a typed write, after which no overwritten value returns. It passes through every table
  * beneath, and over Cellar's protocol, in the place of a plain one.
  */
 interface ErasingTtl {
-  readonly erasing: number | string;
+  readonly erasing: Ttl;
 }
 
-export const erasingTtl = (ttl: number | string): number => ({ erasing: ttl }) as never;
+export const erasingTtl = (ttl: Ttl): number => ({ erasing: ttl }) as never;
 
 export const isErasingTtl = (ttl: unknown): ttl is ErasingTtl =>
   typeof ttl === 'object' && ttl !== null && 'erasing' in ttl;
 
-function toTtlMs(given: number | string | ErasingTtl | undefined): number {
+function toTtlMs(given: Ttl | ErasingTtl | undefined): number {
   if (given === undefined) return 0;
   const ttl = isErasingTtl(given) ? given.erasing : given;
   const ms = toMs(ttl);

@@ -4,12 +4,13 @@
 import type { ConnectionOptions } from 'node:tls';
 import type { Env } from '../../io/index.ts';
 import { StoreException, realEnv } from '../../io/index.ts';
-import { TransactionException, refuseOptions } from '../../base/model/index.ts';
+import { TransactionException, refuseOptions, fromDuration } from '../../base/model/index.ts';
 import type {
   AbortReason,
   TransactionErrorCode,
   TransactionPhase,
   TransactionStatus,
+  TemporalDuration,
 } from '../../base/model/index.ts';
 import { fetchWithTls } from './tls_fetch.ts';
 
@@ -32,7 +33,7 @@ export interface ApiClientOptions {
   /** For an `https` URL: options of `tls.connect` such as `ca`, `cert` and `key`. */
   readonly tls?: ConnectionOptions;
   /** Longest time of one call. Default 30000. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | TemporalDuration;
   /** The timers. Default: the real ones. */
   readonly env?: Pick<Env, 'timers'>;
 }
@@ -156,7 +157,7 @@ export class ApiClient {
     type: string,
   ): Promise<ApiJson> {
     const stop = new AbortController();
-    const { timeoutMs = TIMEOUT_MS } = this.#options;
+    const timeoutMs = fromDuration(this.#options.timeoutMs ?? TIMEOUT_MS);
     const timer = this.#timers.after(timeoutMs, () => stop.abort(), true);
     let status: number;
     let text: string;

@@ -1,6 +1,6 @@
 /** Two-phase transactions on a server, over its HTTP API. */
 import { asBadRequest, checkCall } from '../../base/calls/index.ts';
-import { requireArray } from '../../base/model/index.ts';
+import { requireArray, fromDuration } from '../../base/model/index.ts';
 import type {
   CommitRequestOptions,
   FenceAnswer,
@@ -180,8 +180,8 @@ function answerOf(json: ApiJson): TransactionAnswer {
 }
 
 /** Whole seconds, as the API counts; a part of one counts as one. */
-const secondsOf = (ms: number | undefined): number | undefined =>
-  ms === undefined ? undefined : Math.ceil(ms / 1000);
+const secondsOf = (ms: TransactionOptions['timeoutMs']): number | undefined =>
+  ms === undefined ? undefined : Math.ceil(fromDuration(ms) / 1000);
 
 function nameOf({ label, namespace, txnId }: TransactionName): ApiJson {
   return { label, namespace, ...(txnId === undefined ? {} : { txn_id: String(txnId) }) };

@@ -11,6 +11,7 @@ import {
   SnapshotTooOld,
   TableNotFoundException,
   canonicalTableName,
+  fromDuration,
 } from '../../base/model/index.ts';
 import { physicalMsOf } from '../../storage/tso/index.ts';
 import { BEFORE_GROUP, KIND_COMMIT } from '../../storage/wal/index.ts';
@@ -300,7 +301,7 @@ class Feed {
   }
 
   #heartbeatInMs(): number {
-    const everyMs = this.#options.heartbeatMs ?? 0;
+    const everyMs = fromDuration(this.#options.heartbeatMs ?? 0);
     return everyMs > 0
       ? everyMs - (this.#engine.env.clock.monotonicMs() - this.#saidAtMs)
       : Infinity;

@@ -1,5 +1,6 @@
 /** The settings of transactions, named as in Apache Doris and StarRocks. */
 import { IllegalArgumentException, resolveSettingUnit } from '../../base/model/index.ts';
+import type { TemporalDuration } from '../../base/model/temporal.ts';
 
 /** The settings of two-phase transactions. */
 export interface TransactionKnobs {
@@ -43,7 +44,7 @@ export interface TransactionKnobs {
 /** The settings as a program gives them. */
 export type GivenTransactionKnobs = Partial<Omit<TransactionKnobs, 'label_keep_max_second'>> & {
   /** Seconds, or a text with a unit, such as `'7d'`. */
-  readonly label_keep_max_second?: number | string;
+  readonly label_keep_max_second?: number | string | TemporalDuration;
 };
 
 export const TRANSACTION_KNOB_DEFAULTS: TransactionKnobs = {

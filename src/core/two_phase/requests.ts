@@ -1,5 +1,6 @@
 /** Checks callers' arguments. Each check throws BAD_REQUEST, or an error for `asBadRequest`. */
 import { TransactionException, checkOptionNames, shown } from '../../base/model/index.ts';
+import { fromDuration } from '../../base/model/temporal.ts';
 import type { TransactionOptions } from '../../base/model/index.ts';
 import { TRANSACTION_OPTIONS } from '../../base/model/transaction_handle.ts';
 import type { TransactionKnobs } from './knobs.ts';
@@ -34,7 +35,8 @@ export function checkSeq(seq: unknown): number {
 }
 
 /** Returns the value, or the default if there is none. Throws BAD_REQUEST. */
-function durationOf(name: string, value: number | undefined, defaultMs: number): number {
+function durationOf(name: string, given: unknown, defaultMs: number): number {
+  const value = fromDuration(given) as number | undefined;
   if (value === undefined) return defaultMs;
   if (Number.isSafeInteger(value) && value >= 0) return value;
   throw badRequest(`${name} is a number of milliseconds, not ${shown(value)}`);
@@ -48,7 +50,7 @@ const PREPARED_MS_MAX = 1e15;
  * BAD_REQUEST unless it is a number or the text of one.
  */
 export function toPreparedTimeout(given: unknown): number {
-  const ms = typeof given === 'string' && given.trim() !== '' ? Number(given) : given;
+  const ms = typeof given === 'string' && given.trim() !== '' ? Number(given) : fromDuration(given);
   if (typeof ms !== 'number' || Number.isNaN(ms)) {
     throw badRequest(`prepared_timeout is a number of milliseconds, not ${shown(given)}`);
   }

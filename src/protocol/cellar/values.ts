@@ -17,9 +17,9 @@ import {
   isTimeValue,
   requireObject,
   shown,
-  fromInstant,
 } from '../../base/model/index.ts';
 import { hiddenMembersOf, withHiddenMembers } from '../../base/model/argument_copy.ts';
+import { fromDuration, fromInstant, isDuration } from '../../base/model/temporal.ts';
 import { MalformedMessageException } from '../hbase/errors.ts';
 import { ProtoReader } from '../hbase/proto_reader.ts';
 import { PieceWriter } from '../hbase/piece_writer.ts';
@@ -166,9 +166,17 @@ function writeObject(
   writer.begin(OBJECT);
   for (const name in value) {
     write(writer, name, depth);
-    write(writer, fromInstant((value as Record<string, unknown>)[name]), depth + 1, withGetters);
+    write(writer, toSendable(name, (value as never)[name]), depth + 1, withGetters);
   }
   writer.end();
+}
+
+/** Returns a Temporal value in a form that the option of this name takes, and any other as it is. */
+function toSendable(name: string, value: unknown): unknown {
+  if (!isDuration(value)) return fromInstant(value);
+  if (name === 'TTL') return fromDuration(value, 1000);
+  // A number goes only where the name says its unit.
+  return name.endsWith('Ms') ? fromDuration(value) : `${fromDuration<number>(value)}ms`;
 }
 
 function writeList(

@@ -8,7 +8,7 @@ import { SERVER_CHECKS, checkCall, checkSlowRequestMs } from '../../base/calls/i
 import { checkGatewayLimits, resolveGatewayLimits } from '../gateway/index.ts';
 import { realEnv } from '../../io/index.ts';
 import type { Env, FileSystem } from '../../io/index.ts';
-import { IllegalArgumentException } from '../../base/model/index.ts';
+import { IllegalArgumentException, fromDuration } from '../../base/model/index.ts';
 import type { Connection } from '../../base/model/index.ts';
 import type { UserClasses } from '../../protocol/hbase/index.ts';
 import { readFollowing } from '../../tools/migration/index.ts';
@@ -92,7 +92,7 @@ export async function startServerWithin(
   lasting: LastingState = {},
 ): Promise<KillableServer> {
   const env = options.env ?? realEnv();
-  checkSlowRequestMs(options.slowRequestMs);
+  checkSlowRequestMs(fromDuration(options.slowRequestMs));
   if (options.znodeParent !== undefined) checkZnodeParent(options.znodeParent);
   await checkServerGuards(options);
   // Without an `env`, the store gets a file system of its own, and refuses backups and forks.
@@ -170,7 +170,7 @@ class Server implements KillableServer {
     this.#auth = guardsOf(options).auth ?? {};
     this.#requests = new RequestLog(env.clock, {
       logger: options.logger,
-      slowMs: options.slowRequestMs,
+      slowMs: fromDuration(options.slowRequestMs),
     });
     this.#env = env;
     this.#memory = memory;

@@ -3,7 +3,7 @@ import type { FastifyBaseLogger } from 'fastify';
 import type { Logger } from '../../core/engine/index.ts';
 import type { GatewayLimits } from '../gateway/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { Connection } from '../../base/model/index.ts';
+import type { Connection, TemporalDuration } from '../../base/model/index.ts';
 import type { ApiAuth, ApiOptions } from '../http/api/index.ts';
 import type { HttpLimits } from '../http/limits.ts';
 import type { HostPort } from '../net/place.ts';
@@ -99,7 +99,7 @@ export interface ServerOptions {
    */
   readonly allowedPaths?: readonly string[];
   /** A request that takes this long is logged and kept in the slow log. Default 100. */
-  readonly slowRequestMs?: number;
+  readonly slowRequestMs?: number | TemporalDuration;
   /**
    * Bytes that the requests, scans and untaken responses of all protocols may hold together; at
    * least 1 MiB. Default: 512 MiB, or twice the largest such limit that is given for one protocol.

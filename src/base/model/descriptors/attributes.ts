@@ -6,6 +6,7 @@
 import { IllegalArgumentException } from '../errors.ts';
 import { TTL_FOREVER } from './schema.ts';
 import { shown } from '../values.ts';
+import { fromDuration } from '../temporal.ts';
 
 type AttributeKind = 'versions' | 'int' | 'long' | 'bytes' | 'ttl' | 'boolean' | 'text';
 
@@ -188,7 +189,7 @@ export function plainText(value: unknown, what: string): string {
 /** The text to store for `value`, given by a caller in any of the forms that HBase's shell accepts. */
 export function attributeText(attribute: Attribute, value: unknown, owner: string): string {
   const what = `${attribute.name} of ${owner}`;
-  const text = plainText(value, what).trim();
+  const text = plainText(attribute.kind === 'ttl' ? fromDuration(value, 1000) : value, what).trim();
   switch (attribute.kind) {
     case 'versions':
       if (text.toUpperCase() === 'ALL') return String(0x7fffffff);

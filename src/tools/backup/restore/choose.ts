@@ -2,11 +2,8 @@
 import type { Env } from '../../../io/index.ts';
 import { resolvePlace } from '../../../storage/manifest/index.ts';
 import type { ManifestReader } from '../../../storage/manifest/index.ts';
-import {
-  canonicalTableName,
-  fromInstant,
-  type TemporalInstant,
-} from '../../../base/model/index.ts';
+import { canonicalTableName } from '../../../base/model/index.ts';
+import { fromInstant, type TemporalInstant } from '../../../base/model/temporal.ts';
 import { chooseChain } from '../chain/chains.ts';
 import type { BackupSet, ChosenChain } from '../chain/chains.ts';
 import { Timelines, linesText, storeText, timelineOf } from '../chain/timelines.ts';
