@@ -1,9 +1,8 @@
 /** The kinds of field that a declared table has besides optional ones, and the types of its records. */
 import { toError } from '../../io/index.ts';
 import { IllegalArgumentException } from '../../base/model/errors.ts';
-import { toValueBytes } from '../../base/model/values.ts';
 import type { TemporalInstant } from '../../base/model/temporal.ts';
-import { inputOf, isCodec, type Codec } from '../../base/model/saved_types/codecs.ts';
+import { encodeToStore, isCodec, type Codec } from '../../base/model/saved_types/codecs.ts';
 
 /** A field that every record has, as {@link required} returns it. */
 export interface RequiredField<T> {
@@ -79,8 +78,7 @@ export function required<T>(codec: Codec<T>): RequiredField<T> {
 export function withDefault<T>(codec: Codec<T>, value: NoInfer<ValueInput<T>>): DefaultField<T> {
   checked(codec, 'withDefault');
   try {
-    const bytes = Buffer.from(toValueBytes(codec.encode(inputOf(codec, value) as T)));
-    return { kind: 'default', codec, bytes };
+    return { kind: 'default', codec, bytes: encodeToStore(codec, value) };
   } catch (cause) {
     const text = `Cannot encode a default: ${toError(cause).message}`;
     throw new IllegalArgumentException(text, { cause });

@@ -1,6 +1,7 @@
 /** Codecs, which convert the values of a typed table to the bytes of cells and back. */
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
+import { isBytes } from '../../../io/index.ts';
 import type { FieldType } from './attribute.ts';
 import { toValueType } from './save.ts';
 import { booleanBytes, decodeValue, numberBytes, type ValueType } from './values.ts';
@@ -8,6 +9,7 @@ import { IllegalArgumentException } from '../errors.ts';
 import { fromInstant, temporalTypeOf } from '../temporal.ts';
 import { shown, toValueBytes } from '../values.ts';
 import { decodeMsgpack, encodeJson, encodeMsgpack } from './documents.ts';
+import { checking, type StandardSchema } from './standard_schema.ts';
 
 /** Converts values of one type to the bytes of a cell, and back. Both throw for what does not fit. */
 export interface Codec<T> {
@@ -83,12 +85,13 @@ export interface Codecs {
   readonly boolean: Codec<boolean>;
   /** Unix milliseconds, in the form of `long`. A table also takes a `Temporal.Instant` for it. */
   readonly date: Codec<Date>;
-  /** Returns a codec that stores values as JSON text. Stored values are not checked against `T`. */
-  json<T = unknown>(): Codec<T>;
   /**
-   * Returns a codec that stores values as MessagePack. Stored values are not checked against `T`.
+   * Returns a codec that stores values as JSON text. A synchronous `schema` checks each write, whose
+   * value is stored as it was given. Reads are not checked. Throws IllegalArgumentException.
    */
-  msgpack<T = unknown>(): Codec<T>;
+  json<T = unknown>(schema?: StandardSchema<T>): Codec<T>;
+  /** As `json`, but stores values as MessagePack. */
+  msgpack<T = unknown>(schema?: StandardSchema<T>): Codec<T>;
 }
 
 /** The built-in codecs for the columns of a {@link typedTable}. */
@@ -107,14 +110,14 @@ export const codecs: Codecs = {
   double: fixedSize<number>('double', (value) => typeof value === 'number'),
   boolean: fixedSize<boolean>('boolean', (value) => typeof value === 'boolean'),
   date: { columnType: 'long', encode: encodeDate, decode: decodeDate },
-  json: <T>(): Codec<T> => ({
+  json: <T>(schema?: StandardSchema<T>): Codec<T> => ({
     columnType: 'json',
-    encode: encodeJson,
+    encode: checking('json', encodeJson, schema),
     decode: decodeJson as Codec<T>['decode'],
   }),
-  msgpack: <T>(): Codec<T> => ({
+  msgpack: <T>(schema?: StandardSchema<T>): Codec<T> => ({
     columnType: 'binary',
-    encode: encodeMsgpack,
+    encode: checking('msgpack', encodeMsgpack, schema),
     decode: decodePacked as Codec<T>['decode'],
   }),
 };
@@ -149,8 +152,17 @@ export function builtInTypeOf(codec: Codec<unknown>): FieldType | null {
 }
 
 /** Returns a value as its codec takes it: a program's wrapper of `codecs.date` expects a Date. */
-export const inputOf = (codec: Codec<unknown>, value: unknown): unknown =>
+const inputOf = (codec: Codec<unknown>, value: unknown): unknown =>
   codec.decode === decodeDate ? fromInstant(value) : value;
+
+/** Returns the bytes to store. Throws what the codec throws, and IllegalArgumentException. */
+export function encodeToStore(codec: Codec<unknown>, value: unknown): Uint8Array {
+  const bytes = codec.encode(inputOf(codec, value));
+  // The codec may reuse its buffer for the next column or row, before the table has copied it.
+  if (isBytes(bytes)) return Buffer.from(bytes);
+  const remedy = '~standard' in codec ? ': for a schema, write codecs.json(schema)' : '';
+  throw new IllegalArgumentException(`a codec must return bytes, not ${shown(bytes)}${remedy}`);
+}
 
 /**
  * Returns the bytes of the cells that equal a value: as it is given, and as a wrapped codec encodes

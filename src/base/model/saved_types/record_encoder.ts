@@ -6,8 +6,7 @@ import { IllegalArgumentException } from '../errors.ts';
 import type { ReadSpec } from '../read_spec.ts';
 import type { Bytes, Condition, Value, Values } from '../requests.ts';
 import { splitColumn, type Result } from '../result.ts';
-import { toValueBytes } from '../values.ts';
-import { codecs, inputOf, type Codec } from './codecs.ts';
+import { codecs, encodeToStore, type Codec } from './codecs.ts';
 import { formOf } from './in_place.ts';
 import type { Form } from './in_place.ts';
 
@@ -163,10 +162,7 @@ export function encodeWithCodec(
   value: unknown,
 ): Value {
   try {
-    const encoded = codec.encode(inputOf(codec, value));
-    const bytes = toValueBytes(encoded);
-    // The codec may reuse its buffer for the next column or row, before the table has copied it.
-    return bytes === encoded ? Buffer.from(bytes) : bytes;
+    return encodeToStore(codec, value);
   } catch (cause) {
     const reason = cause instanceof IllegalArgumentException ? cause.message : String(cause);
     throw new IllegalArgumentException(`Cannot encode column ${name}: ${reason}`, { cause });
