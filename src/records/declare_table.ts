@@ -62,6 +62,7 @@ import { familyChanges, refuseOmittedTtl, retentionOf } from './retention.ts';
 import { planPresence } from './required_checks.ts';
 import { tableView } from './typed_table.ts';
 import { longestLifeMs } from './typed_times.ts';
+import type { TemporalDuration } from '../base/model/temporal.ts';
 
 /** The argument of {@link declareTable}. */
 export interface TableDeclaration<F, K = Bytes, I = Indexes<F>> {
@@ -83,7 +84,7 @@ export interface TableDeclaration<F, K = Bytes, I = Indexes<F>> {
    * `'keep'` leaves the TTL and expiry of each family as they are, and gives a new table none. On a
    * table that has a `ttl`, the option cannot be omitted.
    */
-  readonly ttl?: 'keep' | (string & {}) | number;
+  readonly ttl?: 'keep' | (string & {}) | number | TemporalDuration;
   /**
    * With `'value'`, each value expires alone. With `'record'`, a record has one deadline, which `put`
    * and `replace` set, and which `update` and `increment` keep unless they are given a `ttl`. A
