@@ -30,6 +30,7 @@ const TYPE_PROGRAMS = [
   'record_mistakes',
   'totals',
   'named_parts',
+  'habits',
 ];
 
 const methods = readMethods();

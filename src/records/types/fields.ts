@@ -41,11 +41,6 @@ export type ValueOfField<F> = F extends MapField<infer T> ? Record<string, T> : 
 /** A value as a call takes it: a `Temporal.Instant` may stand for a `Date`. */
 export type ValueInput<T> = T | (T extends Date ? TemporalInstant : never);
 
-/** A key as a call takes it: a `Temporal.Instant` may stand for a part that is a `Date`. */
-export type KeyInput<K> =
-  | K
-  | (K extends readonly unknown[] ? { readonly [I in keyof K]: ValueInput<K[I]> } : never);
-
 /** The type of a field in a write. */
 export type InputOfField<F> =
   F extends MapField<infer T> ? Record<string, ValueInput<T>> : ValueInput<EntryOf<F>>;

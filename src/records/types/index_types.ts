@@ -1,6 +1,6 @@
 /** The public types of indexes. `C` stands for a table's fields, and `I` for its indexes. */
-import type { EntryOf, FieldRule, KeyInput, NamesOf, RequiredField } from './fields.ts';
-import type { KeyPrefix } from './ordered_key.ts';
+import type { EntryOf, FieldRule, NamesOf, RequiredField } from './fields.ts';
+import type { KeyInput, KeyPrefix } from './ordered_key.ts';
 import type { AsOf } from '../../base/model/requests.ts';
 import type { WhereOption } from './query_types.ts';
 import type { ValueBounds } from './typed_requests.ts';

@@ -18,7 +18,7 @@ import type { Bytes, DeleteRangeOptions, PutOptions } from '../../base/model/req
 import type { IndexKey, IndexReadOptions, IndexScanOptions } from './index_types.ts';
 import type { AggregateOptions, Aggregated, Grouping } from './totals_types.ts';
 import type { OrderedName, SummedName, TotalsRange } from './totals_types.ts';
-import type { KeyPrefix } from './ordered_key.ts';
+import type { KeyInput, KeyPrefix } from './ordered_key.ts';
 import type { SelectOption, Selection, WatchEvent } from './query_types.ts';
 import type {
   AmountsOf,
@@ -75,7 +75,7 @@ export interface TypedTable<
    * await tasks.put(['web', 3], { title: 'Write docs', owner: 'bo' });
    * ```
    */
-  put(row: K, values: PutValues<C, R>, options?: PutOptions): Committed<T>;
+  put(row: KeyInput<K>, values: PutValues<C, R>, options?: PutOptions): Committed<T>;
   /**
    * Writes some fields of a record, and removes those of `options.remove`, atomically. Returns the
    * commit's TSO. Throws RecordNotFoundException if there is no such record.
@@ -87,7 +87,7 @@ export interface TypedTable<
    * ```
    */
   update(
-    row: K,
+    row: KeyInput<K>,
     values: ValuesOf<C>,
     options?: UpdateOptions<RemovableName<C, R>>,
   ): Promise<Awaited<Committed<T>>>;
@@ -101,7 +101,7 @@ export interface TypedTable<
    * console.log(await tasks.get(['web', 1])); // { title: 'Fix logout' }
    * ```
    */
-  replace(row: K, values: PutValues<C, R>, options?: TypedReplaceOptions): Committed<T>;
+  replace(row: KeyInput<K>, values: PutValues<C, R>, options?: TypedReplaceOptions): Committed<T>;
   /**
    * Deletes the whole row, with its undeclared columns, or only what `spec` names. Returns the
    * commit's TSO. `spec.columns` takes fields that are not required, and keys of maps as `map:key`.
@@ -113,7 +113,7 @@ export interface TypedTable<
    * console.log(await tasks.count()); // 1
    * ```
    */
-  delete(row: K, spec?: TypedDeleteSpec<C, R>): Committed<T>;
+  delete(row: KeyInput<K>, spec?: TypedDeleteSpec<C, R>): Committed<T>;
   /**
    * Adds to fields of `codecs.long`, or to keys of a map as in `{ map: { key: 1 } }`, and returns
    * their sums. An absent value counts as 0. In a table with required fields, it throws
@@ -125,7 +125,7 @@ export interface TypedTable<
    * ```
    */
   increment<N extends keyof C>(
-    row: K,
+    row: KeyInput<K>,
     amounts: AmountsOf<C, N>,
     options?: CounterOptions,
   ): Promise<SumsOf<C, N, R>>;
@@ -139,7 +139,7 @@ export interface TypedTable<
    * ```
    */
   deleteRange(
-    range: WithKeyBounds<DeleteRangeOptions, K> & ValueBounds<KeyPrefix<K>>,
+    range: WithKeyBounds<DeleteRangeOptions, K> & ValueBounds<KeyPrefix<KeyInput<K>>>,
   ): Promise<number>;
   /**
    * Runs operations as {@link Table.batch} does, and returns and throws as that does. An operation
@@ -155,7 +155,7 @@ export interface TypedTable<
    * ```
    */
   batch(
-    operations: readonly TypedOperation<C, K, R>[],
+    operations: Iterable<TypedOperation<C, K, R>>,
     options?: BatchOptions,
   ): Promise<TypedOutcome<C>[]>;
   /**
@@ -209,7 +209,10 @@ export interface TypedTable<
    * ```
    */
   transact<V>(
-    target: { readonly prefix: KeyPrefix<K> } | KeyPrefix<K> | { readonly region: string },
+    target:
+      | { readonly prefix: KeyPrefix<KeyInput<K>> }
+      | KeyPrefix<KeyInput<K>>
+      | { readonly region: string },
     work: (tx: TypedTransaction<C, K, RawTransaction<T>, R>) => Promise<V>,
     options?: TransactOptions,
   ): Promise<TransactResult<V>>;
@@ -270,7 +273,7 @@ export interface TableIndex<C, K, V, R = true> {
    * ```
    */
   get<S extends Selection<C> = undefined>(
-    values: V,
+    values: KeyInput<V>,
     options?: Selecting<IndexReadOptions<C>, S>,
   ): Promise<TypedRow<C, K, Read<C, R, S>> | null>;
   /**

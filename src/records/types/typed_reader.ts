@@ -1,7 +1,7 @@
 /** The type of a typed table's reads. `typed_api.ts` explains the type parameters. */
 import type { SnapshotTable } from '../../base/model/connection_api.ts';
 import type { Bytes, ReadOptions } from '../../base/model/requests.ts';
-import type { KeyInput } from './fields.ts';
+import type { KeyInput } from './ordered_key.ts';
 import type {
   FieldVersion,
   HistoryOptions,

@@ -12,9 +12,9 @@ import type {
   ScanOptions,
 } from '../../base/model/requests.ts';
 import type { Codec } from '../../base/model/saved_types/codecs.ts';
-import type { InputOfField, KeyInput, MapField, NamesOf } from './fields.ts';
+import type { InputOfField, MapField, NamesOf } from './fields.ts';
 import type { RecordOf, RequiredField, ValueOfField } from './fields.ts';
-import type { KeyPrefix } from './ordered_key.ts';
+import type { KeyInput, KeyPrefix } from './ordered_key.ts';
 import type { FieldName, Projection, SelectOption, Selected } from './query_types.ts';
 import type { RangeWhereOption, Selection, WhereOption } from './query_types.ts';
 

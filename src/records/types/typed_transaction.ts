@@ -4,7 +4,7 @@
  */
 import type { GroupTransaction } from '../../base/model/table_api.ts';
 import type { Bytes, PutOptions, ReadOptions } from '../../base/model/requests.ts';
-import type { KeyInput } from './fields.ts';
+import type { KeyInput } from './ordered_key.ts';
 import type { FieldVersion, HistoryOptions, NamedValue } from './query_types.ts';
 import type { Selection, ValueName, FirstOfOption, RangeWhereOption } from './query_types.ts';
 import type { TypedReader } from './typed_reader.ts';
