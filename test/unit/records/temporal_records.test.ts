@@ -10,7 +10,7 @@ const TIMES = [-2000, -1, 0, 3000];
 async function filled(db) {
   const table = await declareTable(db, {
     name: 'r',
-    key: orderedKey('text', 'date desc'),
+    key: orderedKey({ device: 'text', at: 'date desc' }),
     fields: { seen: codecs.date, due: withDefault(codecs.date, at(7)), log: mapOf(codecs.date) },
     ...(db.kind !== 'hbase' && { indexes: { bySeen: { on: ['seen'] } } }),
   });
@@ -41,6 +41,9 @@ describe.each(['open', 'shared', 'connect', 'native'] as const)('on %s', (way) =
     expect(await where({ seen: { gte: at(-1), lt: at(3000) } })).toEqual([0, -1]);
     expect(await where({ seen: { in: [at(0), new Date(3000)] } })).toEqual([3000, 0]);
     expect(await where({ log: { x: { ne: at(0) } } })).toEqual([3000, -1, -2000]);
+    expect(await where({ at: { gt: at(-2000), lte: at(0) } })).toEqual([0, -1]);
+    expect(await where({ at: { in: new Set([at(-1), at(3000)]) } })).toEqual([3000, -1]);
+    expect(await where({ at: at(0) })).toEqual([0]);
     if (way === 'native') return;
     const index = table.index('bySeen');
     expect(await timesOf(index.scan({ gt: [at(-1)] }))).toEqual([0, 3000]);
