@@ -37,8 +37,6 @@ export interface PageView {
   readonly region: Region;
   readonly set: PageSet;
   readonly moment: ReadMoment;
-  /** Set if no ordinary read follows a fill that would have to wait, so that it must load the block itself. */
-  readonly loads: boolean;
 }
 
 type Rows = Pick<ScanSpec, 'from' | 'to' | 'reversed' | 'limit'>;
@@ -117,7 +115,7 @@ function read(view: PageView, rows: Rows): PageBuilder | null {
 
 /** Returns END once it has enough rows, WAIT, or undefined if the rows cannot be kept. */
 function readUntilWait(
-  { source, table, region, set, moment, loads }: PageView,
+  { source, table, region, set, moment }: PageView,
   rows: Rows,
   batch: CellBatch,
   built: PageBuilder,
@@ -135,7 +133,8 @@ function readUntilWait(
       if (EXPIRING_MARKERS.isMet) break;
       if (state === END || built.refused !== null) return END;
       if (state !== WAIT) continue;
-      if (loads && built.rows === rowsBefore) {
+      // The ordinary read may not need this block, so a later fill would wait for it again.
+      if (built.rows === rowsBefore) {
         const loading = scanner;
         void loading
           .load()

@@ -195,14 +195,7 @@ export class PageScan implements ScanSteps {
     const regionEnd = reversed ? region.startKey : region.endKey;
     if (set === null || !pages.catchUp(table, region, set, moment) || !this.#plans(set))
       return this.#beginGap(region, set, regionEnd);
-    const view = {
-      source: pages.source,
-      table,
-      region,
-      set,
-      moment,
-      loads: this.#openGap === null,
-    };
+    const view = { source: pages.source, table, region, set, moment };
     const key = reversed ? this.to : this.from;
     const { fills } = pages;
     let position = pages.find(view, key, reversed, this.#openGap !== null || this.#counts);

@@ -105,7 +105,7 @@ export class Pages {
     let page = set.index!.find(row);
     let { at } = set.index!;
     if (page === null || !page.serves(moment, moment.nowMs)) {
-      const view = { source: this.source, table, region, set, moment, loads: false };
+      const view = { source: this.source, table, region, set, moment };
       page = set.pages[this.find(view, row, false, true)] ?? null;
       const name = page?.marked ? mapKeyOf(row) : null;
       const isMarked = name !== null && page!.marked!.has(name);

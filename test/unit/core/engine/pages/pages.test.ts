@@ -1,10 +1,10 @@
 /** When a store has pages, what keeps and what ends them, and what they may take of the cache. */
 import * as hooks from 'vitest';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { codecs, declareTable, required } from '../../../../../src/index.ts';
+import { codecs, declareTable, orderedKey, required } from '../../../../../src/index.ts';
 import { ttlTags } from '../../../../../src/base/mutation/tags.ts';
 import type { EmbeddedConnection } from '../../../../../src/core/engine/index.ts';
-import { HFileWriter } from '../../../../../src/storage/hfile/index.ts';
+import { HFileReader, HFileWriter } from '../../../../../src/storage/hfile/index.ts';
 import { TestClock, TestMachine, storeFixture } from '../../../../../src/testing/index.ts';
 import { exportTables } from '../../../../../src/tools/export/index.ts';
 import { viewOf } from '../../../../support/hfile.ts';
@@ -303,4 +303,31 @@ describe('in a fixture', () => {
       expect(await paged(() => table.count())).toBe(ROWS);
     },
   );
+});
+
+test('a fill loads the blocks that the read itself seeks past', async () => {
+  const { db, pages } = await setUp({}, { blockingReads: true });
+  const key = orderedKey({ device: 'int', at: 'int' });
+  const table = await declareTable(db, { name: 'r', key, fields: FIELDS });
+  await db.admin.alterTable({ name: 'r', families: [{ name: 'd', BLOCKSIZE: 1024 }] });
+  await table.batch(
+    KEYS.map((name, i) => ({ put: [i % 10, Math.floor(i / 10)], values: { name } })),
+  );
+  await db.admin.flush('r');
+  const count = () => table.count({ where: { at: { lt: 200 } } });
+  // Only a block that was loaded before can be read without a wait.
+  const loaded = new Set();
+  const { load, readNow } = Object.getOwnPropertyDescriptors(HFileReader.prototype);
+  onTestFinished(() => void Object.defineProperties(HFileReader.prototype, { load, readNow }));
+  HFileReader.prototype.load = function (request, isKept) {
+    loaded.add(request.offset);
+    return load.value.call(this, request, isKept);
+  };
+  HFileReader.prototype.readNow = function (request, isKept) {
+    return loaded.has(request.offset) ? this.loadSync(request, isKept) : null;
+  };
+  for (let i = 0; i < 100; i++) await count();
+  const { missedRows } = pages.budget;
+  expect(await paged(count)).toBe(2000);
+  expect(pages.budget.missedRows).toBe(missedRows);
 });
