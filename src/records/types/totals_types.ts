@@ -1,5 +1,6 @@
 /** The public types of `aggregate`. `C` stands for a table's fields, and `K` for its key. */
 import type { AsOf, Bytes } from '../../base/model/requests.ts';
+import type { TemporalDuration } from '../../base/model/temporal.ts';
 import type { DefaultField, RequiredField } from './fields.ts';
 import type { PartsByName } from './ordered_key.ts';
 import type { NamedValue, ValueName } from './query_types.ts';
@@ -37,7 +38,7 @@ interface Intervals<N> {
   /** The field or the part of the key that has the date. */
   readonly of: N;
   /** The length of an interval, with a unit, such as `'5m'`. Intervals count from the Unix epoch. */
-  readonly every: string;
+  readonly every: string | TemporalDuration;
 }
 
 /** The name of a value or a part of the key that has a least and a greatest. */
