@@ -28,6 +28,7 @@ import {
 import type {
   Bytes,
   Codec,
+  IndexDefinition,
   KeyPart,
   PortableConnection,
   PortableTable,
@@ -40,6 +41,7 @@ import type {
 import type { DeclaredTable, Fields, IndexProgress, Indexes, OrderedKey } from './types/index.ts';
 import { naming } from '../base/model/table_errors.ts';
 import { DescribedPolicies } from '../base/calls/described_policies.ts';
+import { checkCompression, withCompression } from './compression.ts';
 import { checkDeclaration } from './declaration_checks.ts';
 import { planExpiry, readExpiryRule } from './expiry/expiry_rule.ts';
 import {
@@ -92,6 +94,11 @@ export interface TableDeclaration<F, K = Bytes, I = Indexes<F>> {
    * field or on a `replace` needs one of the two.
    */
   readonly expiry?: 'value' | 'record';
+  /**
+   * The codec of new store files, for the fields, their maps and their indexes. If omitted, the
+   * table's setting stays, and a new table is not compressed.
+   */
+  readonly compression?: 'ZSTD' | 'SNAPPY' | 'LZ4' | 'GZ' | 'NONE';
   /** Each index by its name. A saved index that is left out here stays, until `dropIndex`. */
   readonly indexes?: I;
   /** Called after each step while an index is built. If it throws, the next call resumes the build. */
@@ -108,6 +115,7 @@ const MEMBERS: ReadonlySet<string> = new Set([
   'versions',
   'ttl',
   'expiry',
+  'compression',
   'indexes',
   'onProgress',
   'signal',
@@ -161,6 +169,7 @@ export async function declareTable(
   const { name, key, fields, family = 'd', versions, ttl: givenTtl, expiry } = declaration;
   const schema = checkedSchema(declaration, family);
   const { retention, ttl } = retentionOf(declaration);
+  const compression = checkCompression(name, declaration.compression);
   const isHBase = isOnHBase(db);
   const declared = parseIndexes(name, schema, declaration.indexes);
   const signal = checkSignal(declaration.signal);
@@ -169,27 +178,14 @@ export async function declareTable(
   if (isHBase) refuseUnique(name, declared);
   if (declared.length > 0) requireIndexSupport(db, name);
   const maps = schema.maps.map(({ column }) => column);
-  const request = { name, family, maps, expiry, ttl, versions };
+  const request = { name, family, maps, expiry, ttl, versions, compression };
   const plan = (table: TableSchema, types: RecordTypes): Required<TypesChange> => ({
     METADATA: attributesFor(table, { family, maps, isHBase }, types),
     families: familyChanges(table, [family, ...maps], retention, types.expiry !== null),
   });
-  let created: TableSchema | null = null;
-  if (!(await isReady(db, name))) {
-    const empty = { ...NO_SETTINGS, name, families: [] };
-    const types = { ...schema.types(), expiry: await planExpiry(db, null, request) };
-    const spec = withIndexes(withFamilies(empty, [family, ...maps]), plan(empty, types), {
-      declared,
-      isHBase,
-      isNew: true,
-    });
-    await db.admin.createTable({ name, ...spec }, { ifNotExists: true });
-    // Another program may have created it first, with another declaration.
-    const table = await db.admin.describeTable(name);
-    refuseOmittedTtl(table, request, givenTtl);
-    const hasOwnTypes = table.attributes[TYPES_ATTRIBUTE] === spec.METADATA[TYPES_ATTRIBUTE];
-    if (hasOwnTypes && plan(table, types).families.length === 0) created = table;
-  }
+  const created = (await isReady(db, name))
+    ? null
+    : await create(db, { schema, request, givenTtl, declared }, plan);
   const indexNames = declared.map((index) => index.name);
   // Not read from the table afterwards, where an older version's start may have ended them meanwhile.
   let late: string[] = [];
@@ -201,7 +197,8 @@ export async function declareTable(
     signal?.throwIfAborted();
     const change = plan(table, { ...checked.types, expiry: await planExpiry(db, table, request) });
     const METADATA = { ...change.METADATA, ...lateAttribute(table, family, late) };
-    return planIndexes(db, table, { ...change, METADATA }, declared);
+    const indexed = planIndexes(db, table, { ...change, METADATA }, declared);
+    return withCompression(table, indexed, request);
   };
   let saved =
     created === null
@@ -223,6 +220,32 @@ export async function declareTable(
     policies: new DescribedPolicies(mistakesOf(db).isStrict).keep(name, described),
   });
   return declaredView(db, name, records);
+}
+
+interface Creation {
+  readonly schema: RecordSchema;
+  readonly request: Parameters<typeof planExpiry>[2] & Parameters<typeof withCompression>[2];
+  readonly givenTtl: TableDeclaration<Fields>['ttl'];
+  readonly declared: readonly IndexDefinition[];
+}
+
+/** Creates a table, and returns it. Returns null if another program was first, with another declaration. */
+async function create(
+  db: PortableConnection,
+  { schema, request, givenTtl, declared }: Creation,
+  plan: (table: TableSchema, types: RecordTypes) => Required<TypesChange>,
+): Promise<TableSchema | null> {
+  const { name, family, maps } = request;
+  const empty = { ...NO_SETTINGS, name, families: [] };
+  const types = { ...schema.types(), expiry: await planExpiry(db, null, request) };
+  const changes = { declared, isHBase: isOnHBase(db), isNew: true };
+  const indexed = withIndexes(withFamilies(empty, [family, ...maps]), plan(empty, types), changes);
+  const spec = withCompression(empty, indexed, request);
+  await db.admin.createTable({ name, ...spec }, { ifNotExists: true });
+  const table = await db.admin.describeTable(name);
+  refuseOmittedTtl(table, request, givenTtl);
+  if (table.attributes[TYPES_ATTRIBUTE] !== spec.METADATA[TYPES_ATTRIBUTE]) return null;
+  return withCompression(table, plan(table, types), request).families.length === 0 ? table : null;
 }
 
 function declaredView(db: PortableConnection, name: string, records: Records): unknown {

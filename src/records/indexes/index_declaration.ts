@@ -23,6 +23,7 @@ import { readIndexes, readSavedTypes, requireObject, shown } from '../../base/mo
 import { storedIndex, withIndexMember } from '../../base/model/index.ts';
 import type { FamilySpec, IndexDefinition, IndexPart } from '../../base/model/index.ts';
 import type { TableSchema, TypesChange } from '../../base/model/index.ts';
+import { compressionOf } from '../compression.ts';
 import { savedNameOf, type RecordSchema } from '../record_schema.ts';
 
 const MEMBERS: ReadonlySet<string> = new Set(['on', 'unique']);
@@ -143,7 +144,9 @@ export function withIndexes(
       // Cellar sets it itself.
       ...(isHBase && index.parts.length > 1 && { [COMPLETE_ATTRIBUTE]: 'true' }),
     };
-    families.push({ name: entryFamilyOf(id), TTL, METADATA });
+    const COMPRESSION = compressionOf(table, familyOfName(index.parts[0]!.column));
+    const inherited = COMPRESSION === 'NONE' ? {} : { COMPRESSION };
+    families.push({ name: entryFamilyOf(id), TTL, METADATA, ...inherited });
   }
   const METADATA = { ...change.METADATA, [TYPES_ATTRIBUTE]: withIndexMember(text, stored) };
   return { METADATA, families };
