@@ -47,15 +47,15 @@ export class PageBudget {
     this.#room = room;
   }
 
-  /** Returns whether a page of this size fits, after dropping idle ones if necessary. */
-  admits(bytes: number): boolean {
+  /** Returns whether a page of this size fits, after dropping idle ones if necessary. `wanted` is the demand in pages. */
+  admits(bytes: number, wanted: number): boolean {
     const fits = (): boolean => this.sizeBytes + bytes <= FILLED_SHARE * this.#room.bytesMax();
     for (let i = 0; i < TESTED_MAX && this.#pages.size > 0 && !fits(); i++) {
       const oldest = this.#pages.values().next().value!;
       if (this.missedRows - oldest.usedAt > IDLE_ROWS_PER_BYTE * this.sizeBytes) oldest.drop();
       else if (this.#pages.delete(oldest)) this.#pages.add(oldest);
     }
-    return !this.#isClosed && fits() && this.#room.isWanted(bytes);
+    return !this.#isClosed && fits() && this.#room.isWanted(wanted * bytes);
   }
 
   /** Returns whether pages of this size would fit, if there were no others. */

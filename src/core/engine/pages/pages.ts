@@ -105,7 +105,7 @@ export class Pages {
     let page = set.index!.find(row);
     let { at } = set.index!;
     if (page === null || !page.serves(moment, moment.nowMs)) {
-      const view = { source: this.source, table, region, set, moment };
+      const view = { source: this.source, table, region, set, moment, seeks: false };
       page = set.pages[this.find(view, row, false, true)] ?? null;
       const name = page?.marked ? mapKeyOf(row) : null;
       const isMarked = name !== null && page!.marked!.has(name);
@@ -138,8 +138,13 @@ export class Pages {
     if (position >= 0) set.drop(set.pages[position]!);
     this.unfitEnd = null;
     if (!mayFill || !set.canFill) return -1;
-    set.account.credit -= PAGE_ROWS;
-    if (!this.budget.admits(PAGE_BYTES)) return -1;
+    const { account } = set;
+    // A scan asks only a few times, so a refusal counts for all fills that it could have paid.
+    if (!this.budget.admits(PAGE_BYTES, account.credit / PAGE_ROWS)) {
+      account.credit = 0;
+      return -1;
+    }
+    account.credit -= PAGE_ROWS;
     this.fills++;
     this.unfitEnd = fill(view, key, isReversed, this.#readPoint);
     return positionOf(set, key, isReversed);
