@@ -15,7 +15,7 @@ type Span = readonly [Uint8Array, Uint8Array];
  */
 export function edgesOf(part: KeyPartInfo, condition: unknown): Edges {
   const all = comparing(part.name!, condition, (name, operand) => [passing(part, name, operand)]);
-  return coveredBy(all.flat(), all.length);
+  return all.length === 1 ? all[0]! : coveredBy(all.flat(), all.length);
 }
 
 /** Returns the spans that pass one comparison. They do not overlap. */
@@ -49,7 +49,9 @@ const bytesOf = (part: KeyPartInfo, value: unknown): Uint8Array =>
 /** Returns the span of the values from `least` to `greatest`. */
 function spanOf(part: KeyPartInfo, least: unknown, greatest: unknown): Span {
   const first = bytesOf(part, part.isDescending ? greatest : least);
-  const last = bytesOf(part, part.isDescending ? least : greatest);
+  const last = Object.is(least, greatest)
+    ? first
+    : bytesOf(part, part.isDescending ? least : greatest);
   // Bytes have no terminator, so a longer key has another value.
   return [first, part.type === 'bytes' ? justAfter(last) : afterPrefix(last)];
 }

@@ -4,7 +4,7 @@ import { IllegalArgumentException, shown } from '../base/model/index.ts';
 import type { KeyScanOptions, Result } from '../base/model/index.ts';
 import { KeySieve, KeyWalk, type Edges, type KeyConditions } from '../base/model/key_sieve.ts';
 import { edgesOf } from './key_edges.ts';
-import type { ReadPlan } from './record_reads.ts';
+import { setEntry, type ReadPlan } from './record_reads.ts';
 import type { RecordSchema } from './record_schema.ts';
 import { isPlain } from './value_filters.ts';
 
@@ -20,16 +20,17 @@ export function splitWhere(
 ): [keys: KeyConditions | undefined, ofFields: unknown] {
   if (schema.key?.names === undefined || !isPlain(where)) return [undefined, where];
   const edges: (Edges | null)[] = [];
-  const ofFields = Object.entries(where).filter(([name, condition]) => {
+  let ofFields: Record<string, unknown> | undefined;
+  for (const [name, condition] of Object.entries(where)) {
     const part = schema.findKeyPart(name);
-    if (part !== null) edges[part.position] = edgesOf(part, condition);
-    return part === null;
-  });
+    if (part === null) setEntry((ofFields ??= {}), name, condition);
+    else {
+      while (edges.length < part.position) edges.push(null);
+      edges[part.position] = edgesOf(part, condition);
+    }
+  }
   if (edges.length === 0) return [undefined, where];
-  return [
-    { parts: schema.key.parts, edges: Array.from(edges, (one) => one ?? null), groupParts: 0 },
-    ofFields.length === 0 ? undefined : Object.fromEntries(ofFields),
-  ];
+  return [{ parts: schema.key.parts, edges, groupParts: 0 }, ofFields];
 }
 
 /** Returns the test of a row's key. */
@@ -50,11 +51,12 @@ export function planParts(
 ): ReadPlan {
   const [keys, where] = splitWhere(schema, given && Reflect.get(given, 'where'));
   if (keys === undefined) return plan(given);
-  const planned = plan({ ...hiddenMembersOf(given!), ...given!, where });
+  const { where: _, ...range }: { where?: unknown } = { ...hiddenMembersOf(given!), ...given! };
+  const rest = where === undefined ? range : { where, ...range };
   // A program's filter may count rows, so it must see the same ones on every connection.
-  if (isCellar && !hasFilter(given!)) return withKeys(planned, keys);
+  if (isCellar && !hasFilter(rest)) return withKeys(plan(rest), keys);
   const passes = keyTestOf(keys);
-  return withKeeps(planned, ({ row }) => passes(row));
+  return withKeeps(plan(rest), ({ row }) => passes(row));
 }
 
 /**
@@ -91,7 +93,7 @@ export function planFirstOf(
 const hasFilter = (given: object): boolean => Reflect.get(given, 'filter') !== undefined;
 
 function withKeys({ options, decoder }: ReadPlan, keys: KeyConditions): ReadPlan {
-  return { options: { ...options, keys } as KeyScanOptions, decoder };
+  return { options: Object.assign({ keys }, options, { keys }), decoder };
 }
 
 /** `then` sees only the results that the plan keeps. */

@@ -124,7 +124,9 @@ export function rangeOf(buf: Uint8Array, at: number, length: number): Uint8Array
 export function afterPrefix(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length--;
-  const after = new Uint8Array(prefix.subarray(0, length));
+  // A view of a small array would make V8 give that a buffer, which costs far more than this loop.
+  const after = new Uint8Array(length);
+  for (let i = 0; i < length; i++) after[i] = prefix[i]!;
   if (length > 0) after[length - 1] = after[length - 1]! + 1;
   return after;
 }

@@ -156,10 +156,12 @@ function countUpTo(edges: Edges, bytes: Uint8Array, at: number, end: number): nu
 
 /** No row lies between a longer bound and its first ROW_LENGTH_MAX + 1 bytes. */
 function joined(bytes: Uint8Array, at: number, end: number, tail: Uint8Array): Uint8Array {
-  const length = Math.min(end - at + tail.length, ROW_LENGTH_MAX + 1);
-  return Buffer.concat([bytes.subarray(at, end), tail], length);
+  const bound = new Uint8Array(Math.min(end - at + tail.length, ROW_LENGTH_MAX + 1));
+  for (let i = 0; i < bound.length; i++)
+    bound[i] = at + i < end ? bytes[at + i]! : tail[at + i - end]!;
+  return bound;
 }
 
 /** Returns the bound beyond all keys that begin with `bytes[at, end)`. */
 const past = (bytes: Uint8Array, at: number, end: number, reversed: boolean): Uint8Array =>
-  reversed ? joined(bytes, at, end, NO_BYTES) : afterPrefix(bytes.subarray(at, end));
+  reversed ? joined(bytes, at, end, NO_BYTES) : afterPrefix(joined(bytes, at, end, NO_BYTES));

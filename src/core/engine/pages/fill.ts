@@ -37,6 +37,8 @@ export interface PageView {
   readonly region: Region;
   readonly set: PageSet;
   readonly moment: ReadMoment;
+  /** Set if the read passes over the rows before the key that it asks for, whenever it is made. */
+  readonly seeks: boolean;
 }
 
 type Rows = Pick<ScanSpec, 'from' | 'to' | 'reversed' | 'limit'>;
@@ -62,7 +64,7 @@ export function fill(
   const to = set.pages[before + 1]?.from ?? region.endKey;
   // Pages that all began at their keys would leave ever smaller gaps. So a gap is also tried from its start.
   const edge = previous ?? set;
-  let from: Uint8Array | null = edge.isBeforeLongGap ? key : gapFrom;
+  let from: Uint8Array | null = edge.isBeforeLongGap || view.seeks ? key : gapFrom;
   if (isReversed) from = startBefore(view, gapFrom, key);
   const built = from && read(view, { from, to, reversed: false, limit: PAGE_ROWS + 1 });
   edge.isBeforeLongGap = built?.refused !== null;

@@ -156,7 +156,8 @@ export class PageScan implements ScanSteps {
   #readGap(gap: ScanSteps, batch: CellBatch, limits: BatchLimits): SourceState {
     const { examined } = batch;
     const rowsBefore = batch.rows + batch.passedRows;
-    const state = gap.next(batch, limits);
+    const isBrief = this.#leavesLeft > 0 && this.#gapSet?.canFill === true;
+    const state = gap.next(batch, isBrief ? { ...limits, examinedMax: FILL_CELLS } : limits);
     batch.examined += examined;
     this.#left -= batch.rows + batch.passedRows - rowsBefore;
     if (this.#gapSet !== null) this.#pages.earn(this.#gapSet, gap.rowsScanned - this.#gapEarned);
@@ -195,7 +196,7 @@ export class PageScan implements ScanSteps {
     const regionEnd = reversed ? region.startKey : region.endKey;
     if (set === null || !pages.catchUp(table, region, set, moment) || !this.#plans(set))
       return this.#beginGap(region, set, regionEnd);
-    const view = { source: pages.source, table, region, set, moment };
+    const view = { source: pages.source, table, region, set, moment, seeks: this.#sieve !== null };
     const key = reversed ? this.to : this.from;
     const { fills } = pages;
     let position = pages.find(view, key, reversed, this.#openGap !== null || this.#counts);

@@ -1,5 +1,5 @@
 /** Finds the rows of a page whose keys pass, by a search for the end of each run, and the next page to read. */
-import { compareBytes, isBeforeEnd } from '../../../base/cell/index.ts';
+import { compareBytes, endsBy, isBeforeEnd } from '../../../base/cell/index.ts';
 import { KeySieve, type KeyConditions } from '../../../base/model/key_sieve.ts';
 import { keyLengthOf } from '../../../base/model/page_row.ts';
 import type { Page } from './page.ts';
@@ -61,7 +61,7 @@ export class PageSieve {
   }
 
   #positionOf(page: Page, bound: Uint8Array): number {
-    if (bound.length > 0) return page.search(bound);
-    return this.#reversed ? 0 : page.rows;
+    if (this.#reversed) return compareBytes(bound, page.from) <= 0 ? 0 : page.search(bound);
+    return endsBy(page.to, bound) ? page.rows : page.search(bound);
   }
 }

@@ -8,7 +8,7 @@ import type { TableState } from '../state/table_state.ts';
 import { leanFormOf, type Reads } from './reads.ts';
 
 /** A scan that needs more than this has been tried in vain. */
-const STEP = { resultsMax: 1000, bytesMax: 256 * 1024, examinedMax: 4000 };
+const STEP = { resultsMax: 1000, bytesMax: 256 * 1024, examinedMax: 10_000 };
 /** Only a scan that is sure to be this short tries the scanner too. */
 const SCANNED_ROWS_MAX = 256;
 
