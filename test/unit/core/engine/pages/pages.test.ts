@@ -331,3 +331,23 @@ test('a fill loads the blocks that the read itself seeks past', async () => {
   expect(await paged(count)).toBe(2000);
   expect(pages.budget.missedRows).toBe(missedRows);
 });
+
+test.each([false, true])(
+  'a count is right while it fills pages (reversed: %s)',
+  async (reversed) => {
+    const { db, table, pages } = await setUp({ fields: { ...FIELDS, name: codecs.text } });
+    // More rows than one step of a count takes, some of which are in two sources.
+    const rows = 5 * ROWS;
+    await table.batch(
+      Array.from({ length: rows }, (_, i) => ({ put: keyOf(i), values: { name: '' } })),
+    );
+    await db.admin.flush('t');
+    await db.admin.compact('t', { major: true });
+    for (let i = 0; i < rows; i += 700) await table.update(keyOf(i), { n: -1 });
+    // A step that waits for a block ends early.
+    await table.raw.scan().toArray();
+    await table.count({ stop: keyOf(rows / 2) });
+    for (let i = 0; i < 3; i++) expect(await table.count({ reversed })).toBe(rows);
+    expect(pages.fills).toBeGreaterThan(0);
+  },
+);
