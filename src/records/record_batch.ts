@@ -8,7 +8,7 @@ import { IllegalArgumentException, checkOptionNames, requireObject } from '../ba
 import type { Bytes, Mutation, Operation, OperationOutcome } from '../base/model/index.ts';
 import type { ColumnCodecs } from './types/index.ts';
 import { RecordNotFoundException, requireArray } from '../base/model/index.ts';
-import { toItems, toRow } from '../base/model/index.ts';
+import { toRow } from '../base/model/index.ts';
 import type { CheckedCall, MutateRowsResult, RowCondition } from '../base/model/index.ts';
 import type { Result } from '../base/model/index.ts';
 import type { TypedOperation, TypedOutcome } from './types/index.ts';
@@ -32,7 +32,7 @@ export async function runBatch(
   send: (operations: Operation[]) => Promise<OperationOutcome[]>,
 ): Promise<TypedOutcome<ColumnCodecs>[]> {
   const all = await sendBatch(
-    toItems(operations, 'operations'),
+    operations,
     (one) => toStep(one, table, records),
     async (steps) => {
       const outcomes = await send(steps.map(({ operation }) => operation));
@@ -71,31 +71,31 @@ function toStep(
   if ('put' in one) {
     checkTypedTs(table, one.options, records.lifeMs);
     const values = writes.putting(one.values);
-    return step({ put: schema.row(one.put), values, options: writes.putOptions(one.options) });
+    return step({ put: schema.ownRow(one.put), values, options: writes.putOptions(one.options) });
   }
   if ('update' in one) {
     checkOptionNames(one, UPDATE_MEMBERS, 'an update');
-    const row = schema.row(one.update);
+    const row = schema.ownRow(one.update);
     return change(row, writes.updating(row, one.values, one.options));
   }
   if ('replace' in one) {
     const [values, options] = [writes.replacing(one.values), writes.replaceOptions(one.options)];
-    return step({ replace: schema.row(one.replace), values, options });
+    return step({ replace: schema.ownRow(one.replace), values, options });
   }
   if ('delete' in one) {
     checkTypedTs(table, one.spec);
-    return step({ delete: schema.row(one.delete), spec: writes.deleteSpec(one.spec) });
+    return step({ delete: schema.ownRow(one.delete), spec: writes.deleteSpec(one.spec) });
   }
   if ('increment' in one) {
     checkTypedTs(table, one.options, records.lifeMs);
     const options = writes.options(exactly(one.options));
-    const [row, amounts] = [schema.row(one.increment), writes.amounts(one.amounts, options)];
+    const [row, amounts] = [schema.ownRow(one.increment), writes.amounts(one.amounts, options)];
     const plain = step({ increment: row, amounts, options });
     return records.guardsIncrement ? change(row, [plain.operation as Mutation]) : plain;
   }
   if ('get' in one) {
     const { options, decoder } = reads.plan(one.options);
-    return { ...step({ get: schema.row(one.get), options }), toValues: decoder.toValues };
+    return { ...step({ get: schema.ownRow(one.get), options }), toValues: decoder.toValues };
   }
   throw new IllegalArgumentException(
     'An operation of a typed table needs one of put, update, replace, delete, increment, get',

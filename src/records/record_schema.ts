@@ -1,6 +1,6 @@
 /** The fields and key of a typed table, prepared once. Its reads and writes are built on them. */
 import { toUtf8 } from '../base/cell/index.ts';
-import { toError } from '../io/index.ts';
+import { isBytes, toError } from '../io/index.ts';
 import { copyArgument } from '../base/model/argument_copy.ts';
 import { columnName, familyOfName, type RecordTypes } from '../base/model/saved_types/attribute.ts';
 import {
@@ -203,6 +203,11 @@ export class RecordSchema {
     return this.key === undefined ? (key as Bytes) : this.key.encode(key);
   }
 
+  /** As `row`, but copies a key of bytes, whose buffer a generator may reuse. */
+  ownRow(key: unknown): Bytes {
+    return this.key === undefined && isBytes(key) ? Buffer.from(key) : this.row(key);
+  }
+
   /** Returns the parts of a stored row's key. Throws RangeError for a row of another form. */
   partsOf(row: Uint8Array): unknown {
     try {
@@ -213,7 +218,7 @@ export class RecordSchema {
   }
 
   rows(keys: Iterable<unknown>): Bytes[] {
-    return Array.from(toItems(keys, 'rows'), (key) => this.row(key));
+    return Array.from(toItems(keys, 'rows'), (key) => this.ownRow(key));
   }
 
   /**

@@ -81,3 +81,19 @@ test('a batch whose iterable throws writes nothing', async () => {
   await expect(typed.raw.batch(failing({ delete: key }))).rejects.toThrow('no more');
   expect(await typed.count()).toBe(3);
 });
+
+test('a generator may reuse the keys and values that it yields', async () => {
+  const table = await declareTable(await reach('open'), { name: 'r', fields: { at: codecs.date } });
+  const [key, at] = [Buffer.alloc(1), new Date(0)];
+  function* reusing(first, itemOf) {
+    for (key[0] = first; key[0] < first + 2; key[0]++) yield (at.setTime(key[0]), itemOf());
+  }
+  await table.batch(reusing(1, () => ({ put: key, values: { at } })));
+  await table.raw.batch(reusing(3, () => ({ put: key, values: { 'd:x': key } })));
+  expect(await table.getMany(reusing(1, () => key))).toEqual([
+    { at: new Date(1) },
+    { at: new Date(2) },
+  ]);
+  const rows = await table.raw.getMany(reusing(3, () => key));
+  expect(rows.map((row) => row.value('d:x')[0])).toEqual([3, 4]);
+});
