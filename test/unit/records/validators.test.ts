@@ -82,3 +82,14 @@ test('an error lists the first five issues', () => {
   const issues = Array.from({ length: 1000 }, (_, i) => ({ message: `${i}`, path: [] }));
   expect(() => codecs.json(schemaOf(() => ({ issues }))).encode(1)).toThrow(/: 0; 1; 2; 3; 4; …$/);
 });
+
+test('a value is refused if it would be read in a form that the schema forbids', () => {
+  const date = schemaOf((value) =>
+    value instanceof Date ? { value } : { issues: [{ message: 'is no date' }] },
+  );
+  expect(() => codecs.json(date).encode(new Date(0))).toThrow(
+    'as json would return it: is no date',
+  );
+  const packed = codecs.msgpack(date);
+  expect(packed.decode(packed.encode(new Date(5)))).toEqual(new Date(5));
+});

@@ -112,12 +112,12 @@ export const codecs: Codecs = {
   date: { columnType: 'long', encode: encodeDate, decode: decodeDate },
   json: <T>(schema?: StandardSchema<T>): Codec<T> => ({
     columnType: 'json',
-    encode: checking('json', encodeJson, schema),
+    encode: checking('json', encodeJson, decodeJson, schema),
     decode: decodeJson as Codec<T>['decode'],
   }),
   msgpack: <T>(schema?: StandardSchema<T>): Codec<T> => ({
     columnType: 'binary',
-    encode: checking('msgpack', encodeMsgpack, schema),
+    encode: checking('msgpack', encodeMsgpack, decodePacked, schema),
     decode: decodePacked as Codec<T>['decode'],
   }),
 };

@@ -16,26 +16,35 @@ type Encode = (value: unknown) => Uint8Array;
 const ISSUES_MAX = 5;
 
 /** Returns `encode` with the check of the schema, if there is one. Both throw IllegalArgumentException. */
-export function checking(name: string, encode: Encode, schema?: StandardSchema): Encode {
+export function checking(
+  name: string,
+  encode: Encode,
+  decode: (bytes: Uint8Array) => unknown,
+  schema?: StandardSchema,
+): Encode {
   if (schema === undefined) return encode;
   const standard = (schema as Partial<StandardSchema> | null)?.['~standard'];
   if (typeof standard?.validate !== 'function') {
     const text = `codecs.${name} takes a Standard Schema, such as Zod's, not ${shown(schema)}`;
     throw new IllegalArgumentException(text);
   }
-  return (value) => {
-    // A validator may change the value, which is stored as it was given.
-    const bytes = encode(value);
+  const issuesOf = (value: unknown): readonly Issue[] | undefined => {
     const result: { issues?: readonly Issue[] } = standard.validate(value);
-    if ('then' in result) {
-      // Zod also returns a promise if one of its checks throws.
-      Promise.resolve(result).catch(() => undefined);
-      throw new IllegalArgumentException('the schema must be synchronous, and must not throw');
-    }
-    if (!result.issues) return bytes;
-    const texts = Array.from(result.issues, textOf);
+    if (!('then' in result)) return result.issues;
+    // Zod also returns a promise if one of its checks throws.
+    Promise.resolve(result).catch(() => undefined);
+    throw new IllegalArgumentException('the schema must be synchronous, and must not throw');
+  };
+  return (value) => {
+    // Reads are not checked, so it checks what they will return: JSON makes text of a Date.
+    const bytes = encode(value);
+    const issues = issuesOf(decode(bytes));
+    if (!issues) return bytes;
+    const ofGiven = issuesOf(value);
+    const texts = Array.from(ofGiven ?? issues, textOf);
     if (texts.length > ISSUES_MAX) texts.splice(ISSUES_MAX, Infinity, '…');
-    throw new IllegalArgumentException(`the schema refuses the value: ${texts.join('; ')}`);
+    const what = ofGiven ? 'the value' : `the value as ${name} would return it`;
+    throw new IllegalArgumentException(`the schema refuses ${what}: ${texts.join('; ')}`);
   };
 }
 
