@@ -25,7 +25,7 @@ export function scanKept(
     const results = await scanner.nextBatch(Math.max(1, Math.min(count, left)));
     if (results.length === 0) return null;
     const kept = results.filter(keeps);
-    left -= kept.length;
+    for (const { partial } of kept) if (!partial) left--;
     if (left === 0) close();
     return kept;
   };

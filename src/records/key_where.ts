@@ -77,6 +77,8 @@ export function planFirstOf(
       `firstOf takes a part of the key, not ${shown(name)}: ${remedy}`,
     );
   }
+  if (planned.options.batch !== undefined)
+    throw new IllegalArgumentException('firstOf yields whole records: leave batch out');
   const { parts } = schema.key!;
   const groups = { parts, edges: [], groupParts: part.position + 1 };
   if (groups.groupParts === parts.length) return planned;

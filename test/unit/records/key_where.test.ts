@@ -139,6 +139,7 @@ test('refuses what a part cannot do', async () => {
     [() => scan({ where: { device: {} } }), 'its condition is empty'],
     [() => scan({ where: { devise: 1 } }), "did you mean 'device'?"],
     [() => scan({ firstOf: 'temp' }), "not 'temp': one of tenant, device, at"],
+    [() => scan({ firstOf: 'device', columns: ['temp'], batch: 1 }), 'leave batch out'],
     [() => table.count({ firstOf: 'device' }), 'firstOf'],
     [() => table.page({ firstOf: 'device' }), 'firstOf'],
     [() => table.aggregate({ firstOf: 'device' }), 'firstOf'],
