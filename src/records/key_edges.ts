@@ -22,21 +22,21 @@ export function edgesOf(part: KeyPartInfo, condition: unknown): Edges {
 function passing(part: KeyPartInfo, name: string, operand: unknown): Edges {
   checkComparison(name, operand, part.type === 'bytes' ? 'binary' : part.type);
   const header = Uint8Array.of(part.header ^ part.mask);
-  const any: Span = [header, afterPrefix(header)];
-  if (name === 'exists') return operand === true ? any : [];
+  const whole: Span = [header, afterPrefix(header)];
+  if (name === 'exists') return operand === true ? whole : [];
   if (name === 'prefix') {
     const prefix = bytesOf(part, operand).subarray(0, part.type === 'text' ? -1 : undefined);
     return [prefix, afterPrefix(prefix)];
   }
-  const ordered = part.type === 'double' ? spanOf(part, -Infinity, Infinity) : any;
+  const ordered = part.type === 'double' ? spanOf(part, -Infinity, Infinity) : whole;
   const equal = (value: unknown): Edges => {
     if (part.type !== 'double') return spanOf(part, value, value);
-    if (Number.isNaN(value)) return [any[0], ...ordered, any[1]];
+    if (Number.isNaN(value)) return [whole[0], ...ordered, whole[1]];
     return value === 0 ? spanOf(part, -0, 0) : spanOf(part, value, value);
   };
   if (name === 'eq' || name === 'in') return coveredBy(operandsOf(name, operand).flatMap(equal), 1);
   const edges = equal(operand);
-  if (name === 'ne') return [any[0], ...edges, any[1]];
+  if (name === 'ne') return [whole[0], ...edges, whole[1]];
   if (Number.isNaN(operand)) return [];
   const isAfter = name.startsWith('g') !== part.isDescending;
   const edge = edges[Number(isAfter !== name.endsWith('e'))]!;
