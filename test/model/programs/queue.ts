@@ -86,4 +86,11 @@ export async function runQueue(context: Context, { by, workers, producer }: Queu
     left.sort((a, b) => a - b),
     model,
   );
+  // Over a connection, only counts and sums come from pages.
+  const due = { gte: model[model.length >> 1]! };
+  const later = model.filter((each) => each >= due.gte).length;
+  for (const { jobs } of clients) {
+    expectOneOf('count of a queue', await jobs.count(), [model.length]);
+    expectOneOf('count of its later half', await jobs.count({ where: { due } }), [later]);
+  }
 }
