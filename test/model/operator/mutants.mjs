@@ -383,7 +383,7 @@ export const OPERATOR_MUTANTS = [
     name: 'an import overlooks the writes of a failover',
     theme: 'cron',
     file: 'src/tools/export/tables/own_changes.ts',
-    from: "mark.state === 'written' || this.#hasCommitAfter(mark.tso)",
+    from: "last.state === 'written' || this.#hasCommitAfter(last.tso)",
     to: 'false',
   },
   {

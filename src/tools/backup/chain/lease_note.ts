@@ -1,7 +1,7 @@
 /**
  * The lease file of a backup target. During a deploy, two stores may back up to the same target.
- * The lease names the one that may add backups, and the last backup that it has added. The sequence
- * of those backups is the target's *line*, which a new store restores.
+ * The lease names the one that may add backups, and the last backup that a holder has added. That
+ * backup is the lease's *head*, which a new store restores.
  *
  *     DEST/.lease    sealed JSON: format "cellar-lease", version 1, `LeaseState`, random digits
  *

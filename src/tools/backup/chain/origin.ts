@@ -1,4 +1,7 @@
-/** The manifest settings that record from which store or backup a store was restored or forked. */
+/**
+ * The manifest settings that record where a store's data came from: the store and the backups from
+ * which it was restored or forked, and the origins of its tables. ../index.ts defines these words.
+ */
 import { plainOf, richOf } from '../../../base/codec/index.ts';
 import { shellWord } from '../../../io/index.ts';
 import { put, settingsUnder } from '../../../storage/manifest/index.ts';
@@ -8,7 +11,7 @@ import type { Ancestor, Backup, Resumption } from './format.ts';
 import { timelineOf } from './timelines.ts';
 
 /** A manifest setting: the id of the store from which this one was restored or forked. */
-const ORIGIN_SETTING = 'store.origin';
+const RESTORED_FROM_SETTING = 'store.origin';
 /** A manifest setting: the ancestors of a store that was restored whole, in JSON. */
 const ANCESTORS_SETTING = 'store.ancestors';
 /** A manifest setting: `Resumed` in JSON. */
@@ -44,12 +47,12 @@ export function putAncestors(full: Backup, tso: bigint): Edit {
 export const restoredAncestors = (manifest: ManifestReader): Ancestor[] =>
   richOf(JSON.parse(manifest.get('setting', ANCESTORS_SETTING)?.value ?? '[]')) as Ancestor[];
 
-export const putOrigin = ({ storeId }: Backup): Edit =>
-  put('setting', { name: ORIGIN_SETTING, value: storeId });
+export const putRestoredFrom = ({ storeId }: Backup): Edit =>
+  put('setting', { name: RESTORED_FROM_SETTING, value: storeId });
 
 /** Returns the id of the store from which this one was restored or forked, or null. */
-export const originOf = (manifest: ManifestReader): string | null =>
-  manifest.get('setting', ORIGIN_SETTING)?.value ?? null;
+export const restoredFromOf = (manifest: ManifestReader): string | null =>
+  manifest.get('setting', RESTORED_FROM_SETTING)?.value ?? null;
 
 /** Returns the origin of an exported table: its store, its name, and the selection of its cells. */
 export const digestOrigin = (
@@ -90,7 +93,7 @@ export function findLostStores(
   manifest: ManifestReader,
 ): Backup[] {
   const [store] = manifest.all('store');
-  if (store === undefined || originOf(manifest) !== null) return [];
+  if (store === undefined || restoredFromOf(manifest) !== null) return [];
   const lastOfEach = new Map(backups.map((backup) => [backup.storeId, backup]));
   lastOfEach.delete(store.storeId);
   // A store with later backups has moved, or runs at the same path on another machine.

@@ -4,7 +4,7 @@ import { StoreException, isBucketUrl } from '../../../io/index.ts';
 import { hasStore } from '../../../storage/manifest/index.ts';
 import { backupIdsIn, readBackups } from '../chain/chains.ts';
 import { type Backup, recordsDrops } from '../chain/format.ts';
-import { describeLostStore, originOf } from '../chain/origin.ts';
+import { describeLostStore, restoredFromOf } from '../chain/origin.ts';
 import { BACKUP_WARNING, BackupException, namingWriter } from '../../common/errors.ts';
 import { absoluteDest, expectKeys, resolveDest } from '../storage/index.ts';
 import { endsChain, takeBackup } from './create_backup.ts';
@@ -58,7 +58,7 @@ async function describeLoss(
   dest: string,
   { storeDir = '' }: Backup,
 ): Promise<string[]> {
-  if (originOf(manifest) !== null) return [];
+  if (restoredFromOf(manifest) !== null) return [];
   const ids = (await backupIdsIn(env, dest)).sort();
   const isOwn = (id: string): boolean => manifest.get('backup', id) !== undefined;
   const describe = async (some: readonly string[]): Promise<string[]> =>

@@ -5,7 +5,7 @@
  *
  *     setting                value, for the target with this key
  *     backup.claim.KEY       `Claim` in JSON
- *     backup.overtaken.KEY   the path of the data folder when it found that it had lost the line
+ *     backup.overtaken.KEY   the path of the data folder when it found that it was overtaken
  */
 import { shellWord } from '../../../io/index.ts';
 import { locationKey, backupDetail } from '../../../core/engine/index.ts';
@@ -36,7 +36,7 @@ export interface Claim {
   readonly storeInode?: string;
   /** The end of the last backup that the lease has confirmed, in decimal digits. */
   readonly headTso: string;
-  /** The last end of the line that the folder had. It outlasts the records, which a repair removes. */
+  /** The last head that the folder had. It outlasts the records, which a repair removes. */
   readonly head?: string | null;
 }
 
@@ -47,7 +47,7 @@ export class ReplacedException extends BackupException {
   }
 }
 
-/** Returns the state of a data folder that has lost the line, with both remedies. */
+/** Returns the state of a data folder that is overtaken, with both remedies. */
 export const describeReplaced = (dest: string): string =>
   `another store has taken over the backups in ${dest}: stop this one, and either move its data folder aside and start again with restoreIfMissing, which abandons the commits that only this folder has, or ${adviseToPromote(dest)}`;
 
@@ -79,7 +79,7 @@ export async function saveOvertaken(
   await engine.manifest.saveSetting(OVERTAKEN_PREFIX + key, storeDir);
 }
 
-/** Gives a store that was restored to the end of the line the claim of an up-to-date copy. */
+/** Gives a store that was restored to the lease's head the claim of an up-to-date copy. */
 export async function inheritClaim(engine: StoreParts, dest: string, last: Backup): Promise<void> {
   const { env, manifest } = engine;
   const lease = decodeLease(await storageOf(env, dest).read(LEASE_NAME), dest);
@@ -129,7 +129,7 @@ export async function locateStore({ env, layout }: StoreParts): Promise<LocatedS
 export const isRecorded = ({ manifest }: StoreParts, id: string): boolean =>
   [...manifest.all('backup')].some((record) => closingId(record.id) === id);
 
-/** Returns whether the store has had the line's last backup, or that has been deleted. */
+/** Returns whether the store has had the lease's head, or that backup has been deleted. */
 export async function hasHead(
   engine: StoreParts,
   dest: string,
@@ -188,8 +188,8 @@ export async function announce(
 }
 
 /**
- * Makes the store's newest backup the end of the line. The announced backups that have
- * failed are fenced, because a late request may still publish one. Throws ReplacedException.
+ * Makes the store's newest backup the lease's head. The announced backups that have failed are
+ * fenced, because a late request may still publish one. Throws ReplacedException.
  */
 export function confirm(engine: StoreParts, note: LeaseNote, key: string): Promise<void> {
   // Otherwise a late reply could set the claim back to an earlier end.
@@ -208,7 +208,7 @@ async function moveHead(engine: StoreParts, note: LeaseNote, key: string): Promi
     const [head] = complete
       .filter((one) => backupDetail(one).all)
       .sort((a, b) => Number(b.toTso - a.toTso));
-    // A store without a backup of all tables, as after a repair, leaves the end where it is.
+    // A store without a backup of all tables, as after a repair, leaves the head where it is.
     end = head === undefined ? {} : { head: closingId(head.id), headTso: `${head.toTso}` };
     const isOpen = (id: string): boolean => archive.underWay.has(id) || isRecorded(engine, id);
     const own = handOver(state, state ?? releasedBy(tokens), isOpen);

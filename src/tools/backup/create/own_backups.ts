@@ -39,9 +39,9 @@ export interface Survey {
   /** The edits that make the manifest's records of this folder equal to `own`. */
   readonly edits: readonly Edit[];
   readonly place: LocatedStore;
-  /** Null unless the store is on the line of the folder's lease. */
+  /** Null unless the store continues the head of the folder's lease. */
   readonly claim: Claim | null;
-  /** The lease names the end of a line, and the store is not on it. */
+  /** The lease names a head, and the store does not continue it. */
   readonly isBehind: boolean;
 }
 

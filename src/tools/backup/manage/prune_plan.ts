@@ -161,7 +161,7 @@ export function retainByRule(facts: PruneFacts, rule: PruneRule): Retention {
     owner === null || isOfOwner(vacated, set.backups, owner, chain);
   const judge: Retention['judge'] = (chain, newer, spare) => {
     const isOutranked = (by: readonly Chain[]): boolean => outranking(by, chain).length >= count;
-    // A start restores the lease's line, however new the backups of other copies are.
+    // A start restores the lease's head, however new the backups of other copies are.
     const ofStore = newer.filter(
       (other) => other[0]!.storeId === chain[0]!.storeId && (isLeased(other) || !isLeased(chain)),
     );

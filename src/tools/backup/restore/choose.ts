@@ -10,7 +10,7 @@ import { Timelines, linesText, storeText, timelineOf } from '../chain/timelines.
 import type { Line } from '../chain/timelines.ts';
 import { readMarks } from '../chain/marks.ts';
 import type { Backup } from '../chain/format.ts';
-import { backupStoreId, findLostStores, originOf } from '../chain/origin.ts';
+import { backupStoreId, findLostStores, restoredFromOf } from '../chain/origin.ts';
 import { BackupException } from '../../common/errors.ts';
 import { hasHadSchedule } from '../schedule/settings.ts';
 import type { Redo } from './drops.ts';
@@ -68,8 +68,8 @@ export async function chooseForRestore(
   }
   const own = target === null ? [] : await ownAmong(env, named, target, linesOf);
   if (target !== null && own.length > 0) await refuseAfterLoss(env, named, target, own.at(-1)!);
-  const origin = target === null ? null : originOf(target.manifest);
-  const inherited = named.filter(({ storeId }) => storeId === origin);
+  const restoredFrom = target === null ? null : restoredFromOf(target.manifest);
+  const inherited = named.filter(({ storeId }) => storeId === restoredFrom);
   const among =
     own.length > 0
       ? withEarlierStores(own, new Timelines(named, marks))

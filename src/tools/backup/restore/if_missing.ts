@@ -25,7 +25,7 @@ import { refuseUrlAsPath, storageOf } from '../storage/index.ts';
 import { Lease, canLease } from '../schedule/lease.ts';
 import type { ScheduleSettings } from '../schedule/settings.ts';
 import { listCurrent } from '../chain/retired.ts';
-import { refuseLostLine, resumeLine } from './resume.ts';
+import { refuseLostHead, resumeFromHead } from './resume.ts';
 import { restoreNew } from './restore.ts';
 import { chooseForRestore } from './choose.ts';
 import { buildInside, undoInterruptedMove } from '../../common/store_place.ts';
@@ -43,8 +43,8 @@ export type LeaseWait = () => Promise<void>;
 type Opener = LockNote & { readonly logger: Logger; readonly onWait?: LeaseWait | undefined };
 
 /**
- * Returns null if `dir` has a store. Otherwise it waits for the target's lease, and restores the end
- * of its line, if any. The caller releases the lease. Throws as `restoreBackup` does, BackupException
+ * Returns null if `dir` has a store. Otherwise it waits for the target's lease, and restores its
+ * head, if any. The caller releases the lease. Throws as `restoreBackup` does, BackupException
  * if the lease stays held or its backup is gone, and IoException if the target cannot be listed or
  * written.
  */
@@ -70,7 +70,7 @@ export async function restoreIfMissing(
     if (lease?.isHeld === false) return { lease: null };
     if (await hasBackups(env, dest)) await restore(env, dest, dir, lease, opener);
     else {
-      if (lease !== null) refuseLostLine(lease, dir);
+      if (lease !== null) refuseLostHead(lease, dir);
       // A misspelt prefix and the mount point of an absent disk both look like a first start.
       const warning = `${dest} has no backup, so ${dir} starts empty: unless this is the first start, correct that name or mount its disk, and remove the new store`;
       warnOwner(opener.logger, BACKUP_WARNING, warning);
@@ -107,7 +107,7 @@ async function restore(
           (set) => chooseForRestore(env, set, null, {}),
           (choice) => restoreNew(env, dest, dir, choice, {}, buildInside),
         )
-      : resumeLine(env, lease, dir, logger));
+      : resumeFromHead(env, lease, dir, logger));
     logger.info({ from: dest, tso: `${tso}`, tables }, 'restored the missing store');
     if (leftOut.length > 0) {
       const warning = `${dir} starts without ${leftOut.join(', ')}, which backups do not hold`;

@@ -27,9 +27,9 @@ import type { RestoreReport } from './restore_run.ts';
 /**
  * Builds the store in the locked folder `dir`, with a claim for it. If the lease names no
  * backup, it is a plain restore, which a full backup follows. Throws as `restoreBackup` and
- * `refuseLostLine` do.
+ * `refuseLostHead` do.
  */
-export function resumeLine(
+export function resumeFromHead(
   env: Env,
   lease: Lease,
   dir: string,
@@ -44,7 +44,7 @@ export function resumeLine(
       const merged = set.backups.findLast(({ replaces }) => replaces.includes(lease.head ?? ''));
       const id =
         (set.backups.findLast(isHead) ?? set.broken.find(isHead))?.id ?? (merged && lease.head);
-      if (!id) refuseLostLine(lease, dir);
+      if (!id) refuseLostHead(lease, dir);
       const choice = await chooseForRestore(env, set, null, id ? { id } : {});
       const last = choice.chain.at(-1)!;
       const newer = set.backups.findLast(({ leased, toTso }) => !leased && toTso > last.toTso);
@@ -77,7 +77,7 @@ export function resumeLine(
 }
 
 /** Throws BackupException if the lease names a last backup. Call it if the target lacks that one. */
-export function refuseLostLine({ head, note: { dest } }: Lease, dir: string): void {
+export function refuseLostHead({ head, note: { dest } }: Lease, dir: string): void {
   if (head === null) return;
   throw new BackupException(
     `cannot restore ${dir}: the last backup in ${dest}, ${head}, is gone. Put it back or, to start without its commits, remove ${dest}/${LEASE_NAME}`,

@@ -71,9 +71,9 @@ export class Lease {
   readonly renewMs: number;
   /** The key of the target, once the lease has been taken. */
   key = '';
-  /** The end of the line when the lease was taken. */
+  /** The head when the lease was taken. */
   head: string | null = null;
-  /** The last renewal found no end of the line, as after the lease had vanished. */
+  /** The last renewal found no head, as after the lease had vanished. */
   lacksHead = false;
   /** Set by a schedule, whose I/O can be abandoned, and which is told of a successor. */
   user: { readonly io: TargetIo; readonly onReplaced: () => void } | null = null;
@@ -82,7 +82,7 @@ export class Lease {
   readonly #durationMs: number;
   readonly #abandons = new Set<(message: string) => void>();
   #state: State = 'free';
-  /** Set for an earlier holder's data folder, which takes writes only while it has the line. */
+  /** Set for an earlier holder's data folder, which takes writes only while it has the head. */
   #guarded: { readonly manifest: ManifestReader; readonly key: string } | null = null;
   /** Another holder has been seen, and the data folder has no record of that yet. */
   #hasSeenRival = false;
@@ -116,7 +116,7 @@ export class Lease {
     return this.#state === 'replaced';
   }
 
-  /** Whether the store takes neither writes nor backups, because another one has the line. */
+  /** Whether the store takes neither writes nor backups, because another one has taken over. */
   get isOvertaken(): boolean {
     return this.isReplaced || this.#hasRival;
   }
@@ -209,8 +209,8 @@ export class Lease {
   }
 
   /**
-   * Makes sure that a data folder with a claim holds the lease, or gives that claim up if the line
-   * has gone on without it. Throws ReplacedException, and BackupException until it can tell.
+   * Makes sure that a data folder with a claim holds the lease, or gives that claim up if the head
+   * has moved on without it. Throws ReplacedException, and BackupException until it can tell.
    */
   async resume(engine: StoreParts, key: string): Promise<void> {
     const { manifest, layout } = engine;
@@ -263,7 +263,7 @@ export class Lease {
     return true;
   }
 
-  /** Takes a lease that has no line yet, for a store whose backups are the only ones. */
+  /** Takes a lease that has no head yet, for a store whose backups are the only ones. */
   async adopt(engine: StoreParts, key: string): Promise<void> {
     const mayTake = async (state: LeaseState, etag: string | null): Promise<boolean> =>
       (await hasHead(engine, this.note.dest, state, null)) &&

@@ -54,16 +54,16 @@ export async function exportSnapshot(
   const plans = record.schemas.map((_, index) => planTable(host, record, index));
   const inputs = plans.flatMap(({ regions }) => regions.flat()).flatMap(({ files }) => files);
   const sizes = new Map(inputs.map(({ path, sizeBytes }) => [path, sizeBytes]));
-  const origin = `${host.manifest.get('store', ONLY)!.storeId} ${record.tso}\n`;
+  const identity = `${host.manifest.get('store', ONLY)!.storeId} ${record.tso}\n`;
   const work = new Work(env, options);
   for (const size of sizes.values()) work.bytesTotal += size;
   const release = host.files.hold([...sizes.keys()]);
   try {
     const names = plans.map((plan) => plan.name);
-    const target = { root, origin, names, source: host.isInMemory ? null : host.layout.dir };
+    const target = { root, identity, names, source: host.isInMemory ? null : host.layout.dir };
     const snapshots = await publishSnapshots(work, target, async (staging) => {
       const written: HBaseSnapshot[] = [];
-      for (const plan of plans) written.push(await writeTable(host, work, plan, origin, staging));
+      for (const plan of plans) written.push(await writeTable(host, work, plan, identity, staging));
       return written;
     });
     return snapshots.map(summarize);
@@ -104,7 +104,7 @@ async function writeTable(
   host: BackupHost,
   work: Work,
   plan: TablePlan,
-  origin: string,
+  identity: string,
   staging: string,
 ): Promise<HBaseSnapshot> {
   const table = plan.schema.name;
@@ -115,7 +115,7 @@ async function writeTable(
     const files: SnapshotFile[] = [];
     for (const store of stores.filter(({ files }) => files.length > 0)) {
       const family = store.settings.name;
-      const name = createHash('md5').update(`${origin}${id} ${family}`).digest('hex');
+      const name = createHash('md5').update(`${identity}${id} ${family}`).digest('hex');
       const sizeBytes = await mergeStore(host, work, store, `${staging}/${name}`);
       if (sizeBytes !== null) files.push({ family, name, sizeBytes });
     }

@@ -18,7 +18,7 @@ import type { Work } from '../../common/index.ts';
 
 const STAGING = '.cellar-snapshot.tmp';
 /** In a snapshot's folder: the store and TSO that it came from. HBase does not read it. */
-const ORIGIN = '.cellar-origin';
+const IDENTITY_FILE = '.cellar-origin';
 /** Another export into the same folder may have been stopped and be about to end. */
 const LOCK_WAIT_MS = 3_000;
 
@@ -27,14 +27,14 @@ interface SnapshotTarget {
   /** The store's folder, or null if it has none. */
   readonly source: string | null;
   /** Tells these snapshots from others of the same names. */
-  readonly origin: string;
+  readonly identity: string;
   readonly names: readonly string[];
 }
 
 /**
  * Calls `write`, which creates the snapshots' HFiles in the folder that it is given, and publishes
  * and returns the snapshots. A failure removes what was added. Throws SnapshotExistsException if
- * `root` has one of the names from another origin, IllegalArgumentException for a store's folder,
+ * `root` has one of the names with another identity, IllegalArgumentException for a store's folder,
  * FolderLockedException, InterruptedIOException and IoException.
  */
 export async function publishSnapshots(
@@ -67,7 +67,7 @@ async function stageAndPublish(
 ): Promise<HBaseSnapshot[]> {
   const { fs } = work.env;
   const staging = `${target.root}/${STAGING}`;
-  for (const name of target.names) await refuseOtherOrigin(work.env, target, name);
+  for (const name of target.names) await refuseOtherIdentity(work.env, target, name);
   await fs.remove(staging);
   const moves = new Moves(work.env, target.root);
   try {
@@ -92,16 +92,16 @@ async function stageAndPublish(
   }
 }
 
-async function refuseOtherOrigin(
+async function refuseOtherIdentity(
   { fs }: Env,
-  { root, origin }: SnapshotTarget,
+  { root, identity }: SnapshotTarget,
   name: string,
 ): Promise<void> {
   const folder = `${root}/${SNAPSHOTS}/${name}`;
   if ((await fs.stat(folder)) === null) return;
-  const path = `${folder}/${ORIGIN}`;
+  const path = `${folder}/${IDENTITY_FILE}`;
   const found = (await fs.stat(path)) === null ? null : Buffer.from(await fs.readFile(path));
-  if (found?.toString() === origin) return;
+  if (found?.toString() === identity) return;
   throw new SnapshotExistsException(
     `cannot export snapshot ${name} to ${root}: ${folder} is another snapshot of that name; remove it, or choose another folder`,
   );
@@ -111,12 +111,12 @@ async function refuseOtherOrigin(
 async function publishFolder(
   work: Work,
   moves: Moves,
-  { root, origin }: SnapshotTarget,
+  { root, identity }: SnapshotTarget,
   snapshot: HBaseSnapshot,
   staged: string,
 ): Promise<void> {
   const { fs } = work.env;
-  const contents = encodeSnapshot(snapshot).set(ORIGIN, Buffer.from(origin));
+  const contents = encodeSnapshot(snapshot).set(IDENTITY_FILE, Buffer.from(identity));
   await fs.ensureFolder(staged);
   for (const [name, bytes] of contents) await replaceFile(fs, `${staged}/${name}`, bytes);
   const folder = `${SNAPSHOTS}/${snapshot.name}`;

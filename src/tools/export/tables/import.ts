@@ -29,7 +29,7 @@ import { chainsOf, chooseTables, createTable, describeGaps } from './import_targ
 import { exportedOf, hasRows, missingTables, specOf } from './import_targets.ts';
 import type { Chosen } from './import_targets.ts';
 import { describeDrift } from './copy_schema.ts';
-import { markImport, planReplacements } from './replace.ts';
+import { planReplacements, recordImport } from './replace.ts';
 import type { Replacement } from './replace.ts';
 import { entryFault } from '../../common/checked_file.ts';
 import { sideBySide, Work } from '../../common/index.ts';
@@ -93,7 +93,7 @@ export async function importTables(
     // The splits of one key may cut the prefixes of another.
     if (isEmptied) await admin.truncateTable(target, { preserveSplits: !altered.includes('key') });
   }
-  await markImport(context, 'begun');
+  await recordImport(context, 'begun');
   for (const { target, wanted } of replaced.filter(({ altered }) => altered.length > 0)) {
     await admin.alterTable(changeOf(await admin.describeTable(target), wanted, true));
   }
@@ -269,7 +269,7 @@ async function writeTables(
     await endImport(store, chosen, options);
     for (const { remembered } of chains) await remembered?.finish();
     for (const one of chosen) await advancePosition(store.engine, one);
-    await markImport(context, 'ended');
+    await recordImport(context, 'ended');
   }
   return chains;
 }

@@ -3,12 +3,12 @@
  * writes only the new exports, and warns if they lack the table.
  *
  *     setting                            value
- *     imported.chain.<origin>.<table>    <table id>:<first export>:<last export>:<choice>:<mixed>:
+ *     imported.chain.<digest>.<table>    <table id>:<first export>:<last export>:<choice>:<mixed>:
  *                                        <digest of the series' path>:<exported table>
  *
- * The origin is a digest of the exported table's name, rows and columns. It has no store's id,
- * because a restore changes that. `mixed` is 1 if release 0.9.0 or an earlier one has written two
- * chains into the table.
+ * The digest is of the exported table's name, rows and columns. Unlike an origin, it has no store's
+ * id, because a restore changes that. `mixed` is 1 if release 0.9.0 or an earlier one has written
+ * two chains into the table.
  */
 import type { RegionServer } from '../../../core/engine/index.ts';
 import { shellWord } from '../../../io/index.ts';

@@ -1,7 +1,7 @@
 /**
  * Finds out whether anything but an import has written or altered a table, as a service does on a
- * standby after a failover. Each import leaves a mark, and a table that was written stays so until it
- * is truncated.
+ * standby after a failover. Each import records itself, and a table that was written stays so until
+ * it is truncated.
  *
  *     setting              value
  *     copied.<table>       <table id>:<state>:<TSO>:<milliseconds>:<digests of schemas>:<lacks cells>
@@ -29,7 +29,7 @@ const LEAD_MS = 1000;
 /** The rows with recent timestamps that are compared with the exports. */
 const SAMPLE_ROWS = 10_000;
 
-interface Mark {
+interface LastImport {
   readonly state: string;
   readonly tso: bigint;
   readonly ms: number;
@@ -44,8 +44,8 @@ export interface OwnChanges {
   readonly lacksCells: boolean;
 }
 
-/** The marks of one table. `chosen` has the exports that this run imports into it. */
-export class CopyMarks {
+/** The state of one table. `chosen` has the exports that this run imports into it. */
+export class CopyState {
   readonly #store: EmbeddedConnection;
   readonly #work: Work;
   readonly #chosen: readonly Chosen[];
@@ -62,13 +62,13 @@ export class CopyMarks {
 
   /** Returns what has happened since the last import. Without one, any row counts as written. */
   async find(): Promise<OwnChanges> {
-    const mark = this.#read();
-    const isAltered = mark !== null && !mark.digests.includes(digestSchema(this.#table.schema));
+    const last = this.#read();
+    const isAltered = last !== null && !last.digests.includes(digestSchema(this.#table.schema));
     const purgedTso = findPurgedTso(this.#store.engine.manifest, this.#table);
-    const isPurged = mark?.state === 'ended' && purgedTso > mark.tso;
+    const isPurged = last?.state === 'ended' && purgedTso > last.tso;
     const lacksCells =
-      mark?.lacksCells === true || (isPurged && purgedTso <= this.#table.describedTso);
-    return { isWritten: await this.#isWritten(mark), isAltered, lacksCells };
+      last?.lacksCells === true || (isPurged && purgedTso <= this.#table.describedTso);
+    return { isWritten: await this.#isWritten(last), isAltered, lacksCells };
   }
 
   /**
@@ -87,7 +87,7 @@ export class CopyMarks {
   }
 
   /** Returns null if no import has filled the table. */
-  #read(): Mark | null {
+  #read(): LastImport | null {
     const { manifest } = this.#store.engine;
     const table = this.#table;
     const saved = manifest.get('setting', PREFIX + table.name)?.value ?? '';
@@ -113,10 +113,10 @@ export class CopyMarks {
     return positions.length === 0 ? null : Math.max(...positions.map(({ endMs }) => Number(endMs)));
   }
 
-  async #isWritten(mark: Mark | null): Promise<boolean> {
-    if (mark === null) return hasRows(this.#store, this.#table.name);
-    if (mark.state === 'begun') return this.#hasUnexportedCell(mark);
-    return mark.state === 'written' || this.#hasCommitAfter(mark.tso);
+  async #isWritten(last: LastImport | null): Promise<boolean> {
+    if (last === null) return hasRows(this.#store, this.#table.name);
+    if (last.state === 'begun') return this.#hasUnexportedCell(last);
+    return last.state === 'written' || this.#hasCommitAfter(last.tso);
   }
 
   #hasCommitAfter(tso: bigint): boolean {
@@ -132,7 +132,7 @@ export class CopyMarks {
    * The commits of an import that runs or was killed look like any others. But another writer's cells
    * have the present time, which an export has only if its source writes future timestamps.
    */
-  async #hasUnexportedCell({ tso, ms }: Mark): Promise<boolean> {
+  async #hasUnexportedCell({ tso, ms }: LastImport): Promise<boolean> {
     const { readPoint, env } = this.#store.engine;
     const { name, schema } = this.#table;
     const max = Math.max(env.clock.nowMs(), physicalMsOf(readPoint.appliedTso), ms) + LEAD_MS;

@@ -8,7 +8,7 @@ import { GIVE_UP, judgeCopy, type Objection } from './copy_rules.ts';
 import { commandsFor } from './import_chain.ts';
 import { listPositions } from './import_position.ts';
 import { chainsOf, type Chosen } from './import_targets.ts';
-import { CopyMarks } from './own_changes.ts';
+import { CopyState } from './own_changes.ts';
 import type { ImportContext, ImportOptions } from './table_import.ts';
 
 export interface Replacement {
@@ -54,7 +54,7 @@ export async function planReplacements(
   for (const [target, own] of groupByTarget(existing)) {
     const copy = store.engine.catalog.get(target).schema;
     const wanted = options.replace === true ? wantedSchema(store, own, options) : copy;
-    const changes = await new CopyMarks(store, work, own).find();
+    const changes = await new CopyState(store, work, own).find();
     const isEmptied = await judgeCopy(store, chainsOf(own), { ...changes, wanted }, options);
     const altered = listDifferences(copy, wanted);
     if (typeof isEmptied !== 'boolean') refused.set(target, isEmptied);
@@ -84,14 +84,14 @@ function describeObjections(
   return [reasons.join('; '), ...remedies].join('. ');
 }
 
-/** Leaves a mark for each table, by which the next import finds the changes of others. */
-export async function markImport(
+/** Records the import for each table, so that the next one finds the changes of others. */
+export async function recordImport(
   { store, work, chosen, options }: ImportContext,
   state: 'begun' | 'ended',
 ): Promise<void> {
   if (!(store instanceof EmbeddedConnection)) return;
   const save = (own: readonly Chosen[]): Promise<void> =>
-    new CopyMarks(store, work, own).save(state, wantedSchema(store, own, options));
+    new CopyState(store, work, own).save(state, wantedSchema(store, own, options));
   // Commits that are queued together share their syncs.
   await Promise.all(groupByTarget(chosen).values().map(save));
 }
