@@ -1,4 +1,11 @@
-/** One operation of a call that writes, from its check to its outcome. */
+/**
+ * One operation that the client sends to a Cellar server, kept until its outcome is known.
+ *
+ * Suppose that the socket breaks after an increment was sent. The client cannot know whether the
+ * server has applied it, and sends it again. The write therefore carries a nonce, by which the
+ * server recognizes a repeat. If its result depends on its row, the repeat must also not see a
+ * later write of this client. open_conditions.ts tracks the writes for that purpose.
+ */
 import type { BatchRequest, WriteRequest } from '../../base/calls/index.ts';
 import { DoNotRetryIOException } from '../../base/model/index.ts';
 import { PackedWriter, cellKeysOf } from '../../base/mutation/index.ts';
@@ -20,7 +27,7 @@ export class SentWrite {
   readonly request: BatchRequest;
   /** Its conditions, or the options of a get. */
   readonly values: readonly unknown[] = NONE;
-  /** That of `Session#takeSerial`; 0 if it gets no nonce of the connection. */
+  /** The number of its nonce. It is 0 if it is never repeated, or has the caller's nonce. */
   readonly serial: number = 0;
   readonly #open: readonly OpenCondition[] = NONE;
 
@@ -35,15 +42,17 @@ export class SentWrite {
     const sent = request.conditions.length === 0 ? NONE : conditionsOf(request);
     this.values = sent;
     if (!invoker.repeatsWrites) return;
-    // Puts need a nonce too: a repeat must not apply a put again over the increment that followed it.
+    // If an increment follows a put, a repeat of the put would undo it. So puts need a nonce too.
     if (request.mutations.every(({ nonce }) => nonce === null))
       this.serial = invoker.session.takeSerial();
     this.#open = invoker.conditions.add(table, request, this.serial, sent[0] ?? null);
   }
 
   /**
-   * Prepares the repeat of a write that the server may have run. Returns false if it must not be
-   * repeated, because it was refused and a later write has followed it. Throws as `isAnyCommitted` does.
+   * Prepares the repeat of a write that the server may have run. Suppose that the server refused an
+   * increment of text, and a later put stored a number there. A repeat would now succeed, out of
+   * order. Returns false for such a write, which must not be repeated. Throws as `isAnyCommitted`
+   * does.
    */
   revise(isAnyCommitted: IsAnyCommitted): Promise<boolean> | true {
     return this.#open.length === 0 || failOvertaken(this.#open, isAnyCommitted);
@@ -53,7 +62,10 @@ export class SentWrite {
     for (const one of this.#open) conditions.close(one);
   }
 
-  /** Returns the error of a write that `revise` has refused. A read finds it again if it was an unknown family. */
+  /**
+   * Returns the error of a write for which `revise` has returned false. The server's own error was
+   * lost with the socket. If its cause was an unknown family, a read of the row gets it again.
+   */
   explainRefusal(invoker: Invoker): Promise<Error> {
     const { row, mutations } = this.request as WriteRequest;
     const families = [...new Set(mutations.flatMap(cellKeysOf).map(({ family }) => family))];

@@ -1,4 +1,12 @@
-/** A job sink's takeover: rolls back what earlier jobs and attempts left, and shuts them out. */
+/**
+ * A Flink job fails, and restarts from a checkpoint. It will write the records after that
+ * checkpoint again, so the transactions that it had opened or prepared for them must never commit.
+ * Their old writers may even be running still.
+ *
+ * Each subtask of the sink therefore *takes over* before it writes: it rolls those transactions
+ * back, and fences their writers. The first subtask does so for earlier jobs, and every subtask for
+ * the earlier attempts of its own job. job_sink.ts defines a job sink and its labels.
+ */
 import { keyOf } from '../registry.ts';
 import { badRequest } from '../requests.ts';
 import { recordOfTxn } from '../txn.ts';
@@ -12,14 +20,17 @@ import { jobSinkKey, tableKey } from './job_sink_table.ts';
 import type { JobSinkTable, JobSinksDependencies } from './job_sink_table.ts';
 
 export interface TakeoverRequest extends Subtask, Omit<JoinAnswer, 'producer'> {
-  /** All restored transactions are committed. Otherwise those up to `checkpoint` are spared. */
+  /**
+   * A restored checkpoint holds prepared transactions, which Flink has yet to commit. True if it
+   * has committed them all. Otherwise the transactions up to `checkpoint` are not rolled back.
+   */
   readonly settled: boolean;
 }
 
 export interface TakeoverAnswer {
   /** The labels that were rolled back. */
   readonly aborted: readonly string[];
-  /** A TSO after the last transaction of the predecessors. */
+  /** A TSO after the last transaction of the earlier jobs and attempts. */
   readonly since: bigint;
 }
 
@@ -51,6 +62,10 @@ export class Takeover {
     });
   }
 
+  /**
+   * Rolls back the undecided transactions of earlier jobs, and records that this job sink has
+   * replaced them. Returns the labels. Throws REPLAY if it would repeat what they have committed.
+   */
   async #activate(jobSink: JobSinkRecord, request: TakeoverRequest): Promise<string[]> {
     const { ledger, registry, fence } = this.#dependencies;
     const job = jobOf(jobSink.id)!;
@@ -58,10 +73,11 @@ export class Takeover {
       jobSink.origin === null ? null : { ...jobSink.origin, after: BigInt(jobSink.origin.after) };
     const predecessors = new Predecessors(ledger, registry, { ...jobSink, job, origin });
     const undecided = await predecessors.undecided();
-    // A sink that lost its state in a restore has committed nothing of that checkpoint.
+    // A sink that was restored without its state reports no transactions left to commit. But it has
+    // committed none of that checkpoint either, so they must be kept.
     const scope = { ...request, settled: request.settled && origin !== null };
     const doomed = undecided.filter(({ writer }) => !isSpared(writer.checkpoint, scope));
-    // The record comes last: after a crash before it, the check is made again.
+    // After a crash, the check for a replay must run again, so the job sink is activated last.
     const aborted = await this.#abort(
       doomed.map(({ txn }) => txn),
       async () => (jobSink.allowReplay ? undefined : predecessors.refuseReplay()),
@@ -73,8 +89,9 @@ export class Takeover {
   }
 
   /**
-   * Subtask i of p sweeps after the former subtasks j with j mod p = i. That covers any rescaling,
-   * and spares the subtasks that keep running through a regional failover.
+   * Rolls back the transactions of this job's earlier attempts, and returns their labels. The job
+   * may restart with another parallelism, or restart only some subtasks while the others keep
+   * running. Subtask i of p therefore cleans up only after the former subtasks j with j mod p = i.
    */
   async #sweepOwn(request: TakeoverRequest): Promise<string[]> {
     const { registry, fence } = this.#dependencies;

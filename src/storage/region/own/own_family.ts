@@ -1,9 +1,13 @@
 /**
- * A transaction's writes to one family, as its reads see them over a store.
+ * A transaction's uncommitted writes to one family, which its reads merge with the store's cells.
  *
- * The store's dead ranges do not know the transaction's deletes. A transaction that keeps reading
- * after deletes, as one that empties a queue does, therefore gets a copy of the ranges, which its
- * surveys extend and its writes cut.
+ * Suppose that a transaction empties a queue: it reads the first row, deletes it, and repeats. Each
+ * read would step over all rows that it has deleted so far. A store avoids that cost by remembering
+ * the key ranges without a live cell, its *dead ranges* (dead/dead_ranges.ts). But all readers
+ * share those, so they cannot include uncommitted deletes.
+ *
+ * A transaction that keeps reading after deletes therefore gets a private copy of the ranges. Its
+ * reads add the ranges that they find deleted, and each of its writes takes its column out of them.
  */
 import {
   CellFields,
@@ -37,13 +41,16 @@ export function overlay(store: Store, ownWrites: Skippable['ownWrites']): Overla
   return { settings: store.settings, dead: store.dead, ownWrites, sources };
 }
 
-/** It must not be changed during a read. */
+/** The uncommitted cells of one family. They must not be changed during a read. */
 export class OwnFamily {
   readonly #moment: ReadMoment;
   readonly #cells = new SortedCells();
   readonly #view = new CellFields();
   #hasMarkers = false;
-  /** By the region's name. The store's ranges identify the store without keeping its memstores. */
+  /**
+   * The private ranges (`own`), by the region's name. If the region's store is replaced, they no
+   * longer apply. `shared`, the store's ranges, shows that without keeping its memstores alive.
+   */
   readonly #regions = new Map<
     string,
     { shared: DeadRanges; reads: number; own: DeadRanges | null }
@@ -73,7 +80,7 @@ export class OwnFamily {
     return this.#cells.cursor(this.#moment.high, this.#moment.low);
   }
 
-  /** Returns the region's current store of this family under the cells, for one read. */
+  /** Returns the region's store of this family with these cells over it, for one read. */
   over({ encodedName }: Region, store: Store): OverlaidStore {
     const overlaid = overlay(store, this);
     if (!this.#hasMarkers) return overlaid;
@@ -84,7 +91,8 @@ export class OwnFamily {
         (region = { shared: store.dead.present, reads: 0, own: null }),
       );
     }
-    // The first reads extend the store's ranges, from which later transactions gain.
+    // Most transactions read only a few times. They use the store's ranges, so that later
+    // transactions gain from the dead rows that they find.
     if (++region.reads <= DEAD_STREAK_MIN) return overlaid;
     const ranges = (region.own ??= this.#copyRanges(store));
     const { settings, sources } = overlaid;

@@ -1,22 +1,28 @@
 /**
- * The manifest of an export: `_cellar.json` in its folder (sealed_json.ts). Hadoop's tools pass over names that begin with `_`.
+ * An import gets only a folder of files. It must know which tables they hold, whether they are
+ * whole, and whether they continue the exports that it has imported before. The export's manifest
+ * says so. It is `_cellar.json` in that folder (sealed_json.ts), because Hadoop's tools ignore
+ * names that begin with `_`.
  *
- *     format "cellar-export", version 4. Version 1 has no encoded folder names (disk_names.ts),
- *                    neither 1 nor 2 has escaped family names in CSV (text_cells.ts), and only 4
- *                    has lineId, lostStoreId, earlierCells and origins
+ *     format         "cellar-export"
+ *     version        4. Version 1 has no encoded folder names (disk_names.ts), neither 1 nor 2 has
+ *                    escaped family names in CSV (text_cells.ts), and only 4 has lineId,
+ *                    lostStoreId, earlierCells and origins
  *     id             16 hex digits
- *     storeId        of the source, if it tells
- *     lineId         where it differs: the store id in the source's backups
- *     lostStoreId    the store in whose place the source began empty
- *     receipt        by which the source knows that it took this export (delete_markers.ts)
- *     tso, time      the moment that was exported
+ *     storeId        the id of the exported store; absent for Apache HBase
+ *     lineId, lostStoreId, receipt
+ *                    for a store that was restored, lost or copied: see `ExportManifest`
+ *     tso, time      the read timestamp of the export
  *     exportFormat   sequencefile, hfile, jsonl, csv;  compress
- *     options        what was asked for; the range is startTime, sinceTso, endTime (export_chain.ts)
+ *     options        the options that selected the cells; the time range is startTime, sinceTso and
+ *                    endTime (export_chain.ts)
  *     tables         name, dir, schema, rows, cells, puts, deletes, isIncremental, isNew,
  *                    earlierCells, origins, files: path, sizeBytes, crc32, rows, cells
  *     disabled       the tables that are left out because they were disabled
  *     notes          remarks for the reader
- *     warnings       what the export lacks
+ *     warnings       the reasons why a copy may differ from the tables
+ *
+ * tools/backup/index.ts has a table of the words that identify a store.
  */
 import { StoreException } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
@@ -55,9 +61,16 @@ export interface ExportedTable {
   readonly isIncremental?: true;
   /** Set if the table is exported whole, because the earlier export lacks it. */
   readonly isNew?: true;
-  /** @internal Set if the export continues an earlier one: the cells of the exports before it. */
+  /**
+   * @internal An increment of a table that was empty until then can be imported without the exports
+   * before it. An export that continues an earlier one therefore has the number of their cells.
+   */
   readonly earlierCells?: number;
-  /** @internal The origins (import_position.ts) from which the table was restored or imported. */
+  /**
+   * @internal If the table was restored or imported, a copy may have been filled from the table
+   * that it came from. These digests (import_position.ts) name such tables, so that an import can
+   * replace that copy.
+   */
   readonly origins?: readonly string[];
   readonly files: readonly ExportedFile[];
 }
@@ -71,13 +84,19 @@ export interface ExportManifest {
   readonly id: string;
   /** The id of the exported store. Absent for Apache HBase, and in exports up to 0.6.0. */
   readonly storeId?: string;
-  /** @internal Stays the same when `restoreIfMissing` gives the store a new id at each start. */
+  /**
+   * @internal `restoreIfMissing` gives a store a new id at each start. This is the id in its
+   * backups, which stays the same. Absent if it equals `storeId`.
+   */
   readonly lineId?: string;
-  /** @internal Set if the store began empty in the place of this one. */
+  /**
+   * @internal If a program has lost its data folder and started empty, its exports must not pass
+   * for those of the lost store. This is the id of that store.
+   */
   readonly lostStoreId?: string;
   /**
-   * @internal A number that the store has saved, to distinguish its own exports from those of a
-   * copy of its folder.
+   * @internal A copy of a data folder has the same store id, but must not continue the original's
+   * later exports. The store saves this number, by which it recognizes the export as its own.
    */
   readonly receipt?: number;
   /** When the export finished, in Unix milliseconds. */
@@ -135,7 +154,10 @@ export async function writeExportManifest(
   return sealed;
 }
 
-/** Null if the folder has none. Throws CorruptionException and ExportFormatException for one that cannot be trusted. */
+/**
+ * Returns the folder's manifest, or null if it has none. Throws CorruptionException and
+ * ExportFormatException for one that cannot be trusted.
+ */
 export async function readExportManifest(env: Env, dir: string): Promise<ExportManifest | null> {
   const path = `${dir}/${EXPORT_MANIFEST}`;
   if ((await env.fs.stat(path)) === null) return null;
