@@ -2,7 +2,13 @@
 import { BackendTable, toScan } from '../../base/calls/index.ts';
 import { EmbeddedConnection, EmbeddedTable } from '../../core/engine/index.ts';
 import { canonicalTableName } from '../../base/model/index.ts';
-import type { Connection, PortableTable, ScanOptions, Scanner } from '../../base/model/index.ts';
+import type {
+  Connection,
+  PortableConnection,
+  PortableTable,
+  ScanOptions,
+  Scanner,
+} from '../../base/model/index.ts';
 import type { ResultForm } from '../../storage/region/index.ts';
 import type { Work } from './work.ts';
 
@@ -29,6 +35,18 @@ export async function countFor(
   if (!(backend instanceof EmbeddedTable)) return table.count(options);
   return backend.run('count', () => backend.count(toScan(options), () => work.check()));
 }
+
+/**
+ * Returns whether a table exists and has a row. With `raw`, delete markers and expired cells count
+ * too.
+ */
+export const hasRows = async (
+  store: PortableConnection,
+  table: string,
+  raw: boolean = false,
+): Promise<boolean> =>
+  (await store.admin.tableExists(table)) &&
+  (await store.table(table).scan({ limit: 1, raw }).toArray()).length > 0;
 
 /** About how many bytes a scan of these tables goes through: that of their files. 0 for a store that does not say. */
 export function scanBytes(store: Connection, tables: readonly string[]): number {

@@ -4,11 +4,12 @@ import type { TableSchema } from '../../../base/model/index.ts';
 import type { EmbeddedConnection, RegionServer } from '../../../core/engine/index.ts';
 import { outlastsTtl } from '../../../core/engine/state/delete_markers.ts';
 import { backupStoreId } from '../../backup/chain/origin.ts';
+import { hasRows } from '../../common/index.ts';
 import { timeText } from '../formats/export_chain.ts';
 import { followChain, listDifferences } from './copy_schema.ts';
 import { isNewChain } from './import_chain.ts';
 import { findPositionIn, isAfter, isKin, listPositions, readPosition } from './import_position.ts';
-import { exportedOf, hasRows, selectedFamilies, type Chosen } from './import_targets.ts';
+import { exportedOf, selectedFamilies, type Chosen } from './import_targets.ts';
 import type { OwnChanges } from './own_changes.ts';
 import type { ImportOptions } from './table_import.ts';
 

@@ -199,15 +199,6 @@ export function schemaOfChain(chain: readonly Chosen[]): TableSchema {
 export const selectedFamilies = ({ source }: Chosen): string[] | undefined =>
   (source.manifest?.options['columns'] as readonly string[] | undefined)?.map(familyOfName);
 
-/** Returns whether a table exists and has a row. With `raw`, delete markers and expired cells count too. */
-export const hasRows = async (
-  store: PortableConnection,
-  table: string,
-  raw: boolean = false,
-): Promise<boolean> =>
-  (await store.admin.tableExists(table)) &&
-  (await store.table(table).scan({ limit: 1, raw }).toArray()).length > 0;
-
 export async function createTable({ admin }: PortableConnection, spec: TableSpec): Promise<void> {
   const { namespace } = parseTableName(spec.name);
   if (!(await admin.listNamespaces()).includes(namespace)) await admin.createNamespace(namespace);

@@ -17,11 +17,11 @@ import type { TableSchema } from '../../../base/model/index.ts';
 import type { EmbeddedConnection, TableState } from '../../../core/engine/index.ts';
 import { findPurgedTso } from '../../../core/engine/state/delete_markers.ts';
 import { physicalMsOf, tsoFrom } from '../../../storage/tso/index.ts';
-import type { Work } from '../../common/index.ts';
+import { hasRows, type Work } from '../../common/index.ts';
 import { readCells } from '../formats/import_source.ts';
 import { digestSchema, listDifferences } from './copy_schema.ts';
 import { listPositions } from './import_position.ts';
-import { hasRows, type Chosen } from './import_targets.ts';
+import type { Chosen } from './import_targets.ts';
 
 const PREFIX = 'copied.';
 /** A write's timestamp may lead the store's time. */
