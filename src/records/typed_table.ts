@@ -45,7 +45,7 @@ import { BackendTable, checkDelete, checkSelectorsIn, isBareTarget } from '../ba
 import { operationsOf, requireOperations, withSummary } from '../base/calls/index.ts';
 import { writeQueueOf } from '../base/calls/index.ts';
 import type { GuardedWrite, OwnTable } from '../base/calls/index.ts';
-import { namingOperation } from '../base/calls/watched_promise.ts';
+import { namingOperation } from '../base/calls/named_rejection.ts';
 import { besideOf, requireBackend, toOwnTable } from './own_table.ts';
 
 const OPTION_NAMES: ReadonlySet<string> = new Set(['key']);

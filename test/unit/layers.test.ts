@@ -314,6 +314,13 @@ describe('layers', () => {
     expect(opening).toEqual(['declare_table.ts', 'own_table.ts']);
   });
 
+  test('only two files know how the promises of a transaction are watched', () => {
+    const users = IMPORTS.filter(({ target }) => target === 'base/calls/watched_promise.ts');
+    expect(new Set(users.map(({ file }) => file))).toEqual(
+      new Set(['base/calls/named_rejection.ts', 'base/calls/operation_list.ts']),
+    );
+  });
+
   test('no cycles between files', () => {
     const edges = new Map<string, string[]>();
     for (const { file, target } of importsIn(...LAYERS, ...TOP_FILES)) {

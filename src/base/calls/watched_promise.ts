@@ -1,6 +1,20 @@
-/** The promise of a transaction's operation, which knows whether anything handles its rejection. */
-import type { KeyedTable } from '../model/shown_keys.ts';
-import { naming, namingAsync, namingTable } from '../model/table_errors.ts';
+/**
+ * The promises of a transaction's operations, which record whether `work` handles their rejection.
+ *
+ * Suppose that an increment fails in a transaction. If `work` catches that, with `catch` or with
+ * `try` around its `await`, the manual promises that only the increment is left out. If `work`
+ * has ignored the promise, or has returned while a helper still awaits it, the transaction must
+ * abort. A plain promise does not show which has happened, so these subclasses observe the calls of
+ * `then`, and `OperationList` decides by what they have seen.
+ *
+ * That relies on two behaviours of the JavaScript engine, which test/interop/runtimes checks on
+ * Node, Bun and Deno:
+ *
+ * - `await` and `Promise.all` pass `then` a nameless native function. They are thus distinguished
+ *   from a program's handler by the text `[native code]` in the function's source.
+ * - `await` calls `then` only if the promise's `constructor` is not `Promise`. An operation that
+ *   has already succeeded cannot fail, so its class deletes that property, and is awaited faster.
+ */
 
 /** Receives the rejection of a watched promise, or of one derived from it by `then` or `catch`. */
 export type RejectionListener = (promise: WatchedPromise<unknown>, error: unknown) => void;
@@ -16,8 +30,8 @@ export class WatchedPromise<T> extends Promise<T> {
    * catches the error cannot be observed.
    */
   isAwaited = false;
-  /** The typed table that its error must name. */
-  table: KeyedTable | null = null;
+  /** Is called with the error before any handler sees it. It does not count as a handler. */
+  beforeRejection: ((error: unknown) => void) | null = null;
   readonly #listener: RejectionListener;
 
   readonly #reject: (error: unknown) => void;
@@ -50,7 +64,7 @@ export class WatchedPromise<T> extends Promise<T> {
   }
 
   fail(error: unknown): void {
-    if (this.table !== null) namingTable(this.table, error);
+    this.beforeRejection?.(error);
     void super.then(undefined, () => this.#listener(this, error));
     this.#reject(error);
   }
@@ -97,25 +111,6 @@ export class FulfilledPromise<T> extends Promise<T> {
 
 // With the constructor of plain promises, `await` takes its fast path, and does not call `then`.
 Reflect.deleteProperty(FulfilledPromise.prototype, 'constructor');
-
-/**
- * Returns the promise of a typed table's operation, whose error now names the table. A watched one is
- * not chained, because the moment of its rejection decides whether `work` has handled that.
- */
-export function namingRejection<T>(table: KeyedTable, promise: Promise<T>): Promise<T> {
-  if (promise instanceof FulfilledPromise) return promise as Promise<T>;
-  if (!(promise instanceof WatchedPromise)) return namingLater(table, promise);
-  promise.table = table;
-  return promise as Promise<T>;
-}
-
-/** A closure in `namingRejection` would make each of its calls allocate. */
-const namingLater = <T>(table: KeyedTable, promise: Promise<T>): Promise<T> =>
-  namingAsync(table, () => promise);
-
-/** As `naming`, and also for the rejection of an operation's promise. */
-export const namingOperation = <T>(table: KeyedTable, call: () => Promise<T>): Promise<T> =>
-  namingRejection(table, naming(table, call));
 
 /** Returns whether this is a native handler, as `await` and `Promise.all` pass to `then`. */
 const isBuiltIn = (handler: unknown): boolean =>

@@ -23,7 +23,7 @@ import { readPage } from '../pages.ts';
 import type { ReadPlan, RecordReads } from '../record_reads.ts';
 import type { RecordSchema } from '../record_schema.ts';
 import { canFold, planTotals } from '../totals.ts';
-import { namingOperation } from '../../base/calls/watched_promise.ts';
+import { namingOperation } from '../../base/calls/named_rejection.ts';
 import { PagedScanner } from '../../base/calls/scanner.ts';
 import { requireOperations, type OwnTable, type RowUses } from '../../base/calls/index.ts';
 import { VALUE_BOUNDS } from '../key_range.ts';

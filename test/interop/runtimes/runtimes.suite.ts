@@ -47,7 +47,7 @@ beforeAll(async () => {
   const [{ filename }] = JSON.parse((await run(pack, ROOT)).stdout);
   await install(app, { cellardb: `file:../${filename}` });
   await install(path.dirname(tools), TOOLS);
-  for (const name of ['./program.mjs', './peer.mjs']) {
+  for (const name of ['./program.mjs', './peer.mjs', './failures.mjs']) {
     cpSync(path.join(import.meta.dirname, name), path.join(app, name));
   }
   const bundle = [
@@ -126,6 +126,22 @@ describe.each(NAMES)('%s', (runtime) => {
         stderr: '',
       },
     );
+  });
+
+  test('leaves a failed operation out of a transaction only if work handles it', async () => {
+    const { stdout, stderr } = await run([...RUNTIMES[runtime]!, 'failures.mjs', newFolder()]);
+    expect(stderr).toBe('');
+    expect(JSON.parse(stdout)).toEqual({
+      committed: ['awaitedInTry', 'allInTry', 'allSettled', 'caught', 'caughtByBoundFunction'],
+      aborted: [
+        'awaited',
+        'ignored',
+        'chainedWithoutCatch',
+        'awaitedByForgottenHelper',
+        'inForgottenAll',
+        'chainedToSuccess',
+      ],
+    });
   });
 
   test('runs commands on a shared folder, and serves it until SIGTERM', async () => {
