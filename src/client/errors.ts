@@ -1,13 +1,14 @@
 /** The errors of the network client, and the model's classes for the errors that servers send. */
-import { OWN_PEER, type Peer } from '../io/index.ts';
 import {
   CorruptionException,
   DiskFullException,
   FileNotFoundException,
   IoException,
+  OWN_PEER,
   ReadOnlyException,
   StoreException,
   isError,
+  type Peer,
 } from '../io/index.ts';
 import * as modelErrors from '../base/model/errors.ts';
 import { InterruptedIOException, TransactionException, XaException } from '../base/model/index.ts';

@@ -3,8 +3,13 @@ import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { chooseSocket, type HolderRecord } from '../io/index.ts';
-import { CHALLENGE_SIZE, LOCAL_PURPOSES, PROOF_SIZE } from '../protocol/cellar/index.ts';
-import { isProof, proofOf } from '../protocol/cellar/index.ts';
+import {
+  CHALLENGE_SIZE,
+  LOCAL_PURPOSES,
+  PROOF_SIZE,
+  isProof,
+  proofOf,
+} from '../protocol/cellar/index.ts';
 import type { LocalPurpose } from '../protocol/cellar/index.ts';
 import { ConnectionException, checkProtocol } from './errors.ts';
 import { addressOf } from './options.ts';

@@ -1,6 +1,5 @@
 /** How a command reaches the holder of a folder: through one connection, as the client of a server. */
-import { ConnectionException, TimeoutException } from '../client/index.ts';
-import { connect, dialHolder } from '../client/index.ts';
+import { ConnectionException, TimeoutException, connect, dialHolder } from '../client/index.ts';
 import type { ConnectOptions, LocalSocket, ServerConnection } from '../client/index.ts';
 import { readHolderRecord } from '../io/index.ts';
 import type { Env, HolderKind } from '../io/index.ts';

@@ -8,8 +8,14 @@
  */
 import type { HolderPort, TransactRequest, WorkOutcome } from '../base/calls/index.ts';
 import type { PackedWriter } from '../base/mutation/index.ts';
-import { GROUP_BYTES, GROUP_MEMBERS_MAX, LocalRun, LocalSnapshot } from '../core/engine/index.ts';
-import { StartQueue, hasWrites } from '../core/engine/index.ts';
+import {
+  GROUP_BYTES,
+  GROUP_MEMBERS_MAX,
+  LocalRun,
+  LocalSnapshot,
+  StartQueue,
+  hasWrites,
+} from '../core/engine/index.ts';
 import type { GroupAnswer, Member, SentRun, Verdict } from '../core/engine/index.ts';
 import { afterMicrotasks, isError, toError, within } from '../io/index.ts';
 import type { Timers } from '../io/index.ts';

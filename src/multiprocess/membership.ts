@@ -12,8 +12,15 @@ import type { HeldStore, LocalSocket, SharedFolder } from '../client/index.ts';
 import { inheritBackups, openStore } from '../embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../embedded/index.ts';
 import { SILENT, warnOwner } from '../core/engine/index.ts';
-import { FolderLockedException, IoException, SHARED_ADDRESS } from '../io/index.ts';
-import { HeldInRoleException, isMarked, readHolderRecord, setMark } from '../io/index.ts';
+import {
+  FolderLockedException,
+  HeldInRoleException,
+  IoException,
+  SHARED_ADDRESS,
+  isMarked,
+  readHolderRecord,
+  setMark,
+} from '../io/index.ts';
 import type { Env, HolderRecord, Timer } from '../io/index.ts';
 import type { FollowLinks } from '../storage/manifest/index.ts';
 import { LocalServer } from '../server/index.ts';

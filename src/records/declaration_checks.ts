@@ -13,9 +13,17 @@ import {
   sizeOfType,
   typeOfColumn,
 } from '../base/model/index.ts';
-import type { FieldType, KeyPart, PortableTable, RecordTypes } from '../base/model/index.ts';
-import type { PortableConnection, Result, SavedTypes } from '../base/model/index.ts';
-import type { TableSchema, ValueType } from '../base/model/index.ts';
+import type {
+  FieldType,
+  KeyPart,
+  PortableConnection,
+  PortableTable,
+  RecordTypes,
+  Result,
+  SavedTypes,
+  TableSchema,
+  ValueType,
+} from '../base/model/index.ts';
 import { CONNECTION_LOGGERS } from '../base/calls/slow_log.ts';
 import { RecordReads } from './record_reads.ts';
 import { savedNameOf, type Field, type RecordSchema } from './record_schema.ts';

@@ -7,8 +7,15 @@ import { StoreException, overriding } from '../io/index.ts';
 import { copyArgument } from '../base/model/argument_copy.ts';
 import { ALL_OUTCOMES, failed } from '../base/model/conveniences.ts';
 import { normalizeScan, splitColumn } from '../base/model/index.ts';
-import type { Bytes, Operation, ReadOptions, Result } from '../base/model/index.ts';
-import type { ScanOptions, Scanner, Table } from '../base/model/index.ts';
+import type {
+  Bytes,
+  Operation,
+  ReadOptions,
+  Result,
+  ScanOptions,
+  Scanner,
+  Table,
+} from '../base/model/index.ts';
 import { Groups } from './types/groups.ts';
 import { PagedScanner } from '../base/calls/scanner.ts';
 import type { RecordSchema } from './record_schema.ts';

@@ -4,14 +4,25 @@ import { equalBytes, mapKeyOf } from '../base/cell/index.ts';
 import { BackendTable, type OwnTable } from '../base/calls/index.ts';
 import { failed, sendBatch } from '../base/model/conveniences.ts';
 import { groupLengthOf, type SplitGroups } from '../base/model/descriptors/split_policy.ts';
-import { IllegalArgumentException, checkOptionNames, requireObject } from '../base/model/index.ts';
-import type { Bytes, Mutation, Operation, OperationOutcome } from '../base/model/index.ts';
-import type { ColumnCodecs } from './types/index.ts';
-import { RecordNotFoundException, requireArray } from '../base/model/index.ts';
-import { toRow } from '../base/model/index.ts';
-import type { CheckedCall, MutateRowsResult, RowCondition } from '../base/model/index.ts';
-import type { Result } from '../base/model/index.ts';
-import type { TypedOperation, TypedOutcome } from './types/index.ts';
+import {
+  IllegalArgumentException,
+  RecordNotFoundException,
+  checkOptionNames,
+  requireArray,
+  requireObject,
+  toRow,
+} from '../base/model/index.ts';
+import type {
+  Bytes,
+  CheckedCall,
+  MutateRowsResult,
+  Mutation,
+  Operation,
+  OperationOutcome,
+  Result,
+  RowCondition,
+} from '../base/model/index.ts';
+import type { ColumnCodecs, TypedOperation, TypedOutcome } from './types/index.ts';
 import { shownKey } from '../base/model/shown_keys.ts';
 import { namingTable } from '../base/model/table_errors.ts';
 import { exactly, rowOf } from '../base/mutation/index.ts';

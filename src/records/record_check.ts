@@ -3,17 +3,29 @@
  * a typed table could not read.
  */
 import { exactText } from '../base/cell/index.ts';
-import { IllegalArgumentException, codecs, columnName, familyOfName } from '../base/model/index.ts';
 import {
+  IllegalArgumentException,
+  codecs,
+  columnName,
+  familyOfName,
   fieldTypeIn,
   fitsType,
   mapsOfFamily,
   shownTypeOf,
   sizeOfType,
+  splitColumn,
+  toValueBytes,
 } from '../base/model/index.ts';
-import { splitColumn, toValueBytes } from '../base/model/index.ts';
-import type { Cell, CellInput, DeleteSpec, FieldType, PortableTable } from '../base/model/index.ts';
-import type { MutationOptions, SavedTypes, ValueType } from '../base/model/index.ts';
+import type {
+  Cell,
+  CellInput,
+  DeleteSpec,
+  FieldType,
+  MutationOptions,
+  PortableTable,
+  SavedTypes,
+  ValueType,
+} from '../base/model/index.ts';
 import { erasingTtl, typedPut } from '../base/mutation/index.ts';
 import { columnOfSavedName } from './record_presence.ts';
 import { toOwnTable } from './own_table.ts';

@@ -2,8 +2,15 @@
 import { familyFilter } from '../base/filter/index.ts';
 import { checkSelector } from '../base/calls/selectors.ts';
 import { sizeOfType } from '../base/model/saved_types/values.ts';
-import { IllegalArgumentException, checkOptionNames, fieldTypeOf } from '../base/model/index.ts';
-import { requireArray, shown, splitColumn, toRow } from '../base/model/index.ts';
+import {
+  IllegalArgumentException,
+  checkOptionNames,
+  fieldTypeOf,
+  requireArray,
+  shown,
+  splitColumn,
+  toRow,
+} from '../base/model/index.ts';
 import type { CheckedCall, Condition } from '../base/model/index.ts';
 import { booleanOf } from '../base/model/values.ts';
 import type { Field, RecordSchema } from './record_schema.ts';

@@ -1,8 +1,12 @@
 /** The `watch` of a declared table: gives the events of `watch_rows.ts` their types. */
 import { interruptible } from '../io/index.ts';
 import { hiddenMembersOf } from '../base/model/argument_copy.ts';
-import { IllegalArgumentException, checkOptionNames, justAfter } from '../base/model/index.ts';
-import { toRow } from '../base/model/index.ts';
+import {
+  IllegalArgumentException,
+  checkOptionNames,
+  justAfter,
+  toRow,
+} from '../base/model/index.ts';
 import type { PortableConnection } from '../base/model/index.ts';
 import type { WatchEvent, WatchOptions } from './types/index.ts';
 import { toScan } from '../base/calls/reads.ts';

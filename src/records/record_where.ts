@@ -24,8 +24,15 @@ import { decodeCell } from './types/row_codec.ts';
 import type { KeyedTable } from '../base/model/shown_keys.ts';
 import { isWholeMap, partOf } from './record_schema.ts';
 import type { FieldPart, RecordSchema } from './record_schema.ts';
-import { ANY_VALUE, NO_VALUE, hasSeveralProperties, isPlain } from './value_filters.ts';
-import { passesIfAbsent, prefixRanges, rangeFilter } from './value_filters.ts';
+import {
+  ANY_VALUE,
+  NO_VALUE,
+  hasSeveralProperties,
+  isPlain,
+  passesIfAbsent,
+  prefixRanges,
+  rangeFilter,
+} from './value_filters.ts';
 
 const ORDERS: ReadonlyMap<string, Order> = new Map<string, Order>([
   ['gt', '>'],

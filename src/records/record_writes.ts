@@ -13,9 +13,16 @@ import {
   toRow,
   toValueBytes,
 } from '../base/model/index.ts';
-import type { Bytes, DeleteSpec, Mutation } from '../base/model/index.ts';
-import type { MutationOptions, ReplaceOptions } from '../base/model/index.ts';
-import type { SavedExpiry, Value, Values } from '../base/model/index.ts';
+import type {
+  Bytes,
+  DeleteSpec,
+  Mutation,
+  MutationOptions,
+  ReplaceOptions,
+  SavedExpiry,
+  Value,
+  Values,
+} from '../base/model/index.ts';
 import type { UpdateOptions } from './types/index.ts';
 import { encodeWithCodec, type RankedRecord } from '../base/model/saved_types/record_encoder.ts';
 import { decodeCell } from './types/row_codec.ts';

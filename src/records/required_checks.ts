@@ -1,7 +1,13 @@
 /** Finds the records that a declaration would hide or break, because they lack a field that it requires. */
 import { StoreException } from '../io/index.ts';
-import { EXPIRY_QUALIFIER, TYPES_ATTRIBUTE, familyOfName } from '../base/model/index.ts';
-import { isUndeclared, lapsedTypesText, readSavedTypes } from '../base/model/index.ts';
+import {
+  EXPIRY_QUALIFIER,
+  TYPES_ATTRIBUTE,
+  familyOfName,
+  isUndeclared,
+  lapsedTypesText,
+  readSavedTypes,
+} from '../base/model/index.ts';
 import type { PortableTable, Result, ScanOptions, TableSchema } from '../base/model/index.ts';
 import { shownKey } from '../base/model/shown_keys.ts';
 import { ttlOfTags } from '../base/mutation/index.ts';

@@ -1,10 +1,20 @@
 /** Turns the `versions` and `ttl` of a declaration into the settings of its column families. */
 import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '../io/index.ts';
-import { IllegalArgumentException, NoSuchColumnFamilyException } from '../base/model/index.ts';
-import { TTL_FOREVER, TYPES_ATTRIBUTE, isDuration } from '../base/model/index.ts';
-import { alterTypes, formatDuration, mapsOfFamily } from '../base/model/index.ts';
-import { readSavedTypes, shown, toMs, typesTextWithExpiry } from '../base/model/index.ts';
+import {
+  IllegalArgumentException,
+  NoSuchColumnFamilyException,
+  TTL_FOREVER,
+  TYPES_ATTRIBUTE,
+  alterTypes,
+  formatDuration,
+  isDuration,
+  mapsOfFamily,
+  readSavedTypes,
+  shown,
+  toMs,
+  typesTextWithExpiry,
+} from '../base/model/index.ts';
 import type { FamilySpec, PortableConnection, TableSchema } from '../base/model/index.ts';
 import type { TemporalDuration } from '../base/model/temporal.ts';
 import { familyTtlMs, planExpiry, readExpiryRule } from './expiry/expiry_rule.ts';

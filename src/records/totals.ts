@@ -1,12 +1,16 @@
 /** Checks the options of `aggregate`, and turns them into a fold and the read that feeds it. */
 import type { OwnTable } from '../base/calls/index.ts';
 import { hiddenMembersOf } from '../base/model/argument_copy.ts';
-import { BUILT_IN_CODECS, IllegalArgumentException, builtInTypeOf } from '../base/model/index.ts';
-import { checkOptionNames, shown } from '../base/model/index.ts';
+import {
+  BUILT_IN_CODECS,
+  IllegalArgumentException,
+  builtInTypeOf,
+  checkOptionNames,
+  shown,
+} from '../base/model/index.ts';
 import { toMs } from '../base/model/durations.ts';
 import { FOLD_TYPES, foldListOf, isIntervalMs, typeOfPart } from '../base/model/fold_spec.ts';
-import type { FoldInput, FoldList, FoldSpec } from '../base/model/fold_spec.ts';
-import type { GroupLists } from '../base/model/fold_spec.ts';
+import type { FoldInput, FoldList, FoldSpec, GroupLists } from '../base/model/fold_spec.ts';
 import { isJsonObject } from '../base/model/saved_types/attribute.ts';
 import { DURATION_FORMS } from '../base/model/times.ts';
 import { VALUE_BOUNDS } from './key_range.ts';

@@ -1,8 +1,7 @@
 /** Turns the groups of a fold into the result of `aggregate`. `groups.ts` describes their form. */
 import { yieldToLoop, realEnv } from '../io/index.ts';
-import type { FoldSpec, FoldType } from '../base/model/fold_spec.ts';
+import type { FoldSpec, FoldType, GroupLists } from '../base/model/fold_spec.ts';
 import { SUM_WIDTH, countOf } from './types/groups.ts';
-import type { GroupLists } from '../base/model/fold_spec.ts';
 import { setEntry } from './record_reads.ts';
 
 /** Decoding so many takes about 5 ms, as does a pass of the sort over four times as many. */

@@ -4,9 +4,10 @@ import type {
   CheckAndMutateResult,
   GroupTransaction,
   OperationOutcome,
+  Table,
+  TransactTarget,
 } from '../base/model/table_api.ts';
 import type { PortableConnection } from '../base/model/connection_api.ts';
-import type { Table, TransactTarget } from '../base/model/table_api.ts';
 import { saveColumnTypes } from '../base/model/saved_types/save.ts';
 import { ALL_OUTCOMES, batchWith } from '../base/model/conveniences.ts';
 import { IllegalArgumentException } from '../base/model/errors.ts';
@@ -27,7 +28,7 @@ import type { RecordChange } from '../base/model/saved_types/record_encoder.ts';
 import type { TypedSource, TypedTable, TypedView } from './types/typed_api.ts';
 import type { ColumnCodecs } from './types/typed_requests.ts';
 import type { TypedTransaction } from './types/typed_transaction.ts';
-import { isErasingTtl } from '../base/mutation/index.ts';
+import { exactly, isErasingTtl } from '../base/mutation/index.ts';
 import { withRecordExpiry, type ExpiringWriter } from './expiry/expiring_table.ts';
 import { expiringTransaction } from './expiry/expiring_transaction.ts';
 import { withoutCreation } from './existing_records.ts';
@@ -39,11 +40,17 @@ import { tableReader, transactionReader } from './record_reader.ts';
 import { RecordSchema } from './record_schema.ts';
 import { recordsOf, type Records } from './records.ts';
 import { checkTypedTs, type KnowingTime } from './typed_times.ts';
-import { exactly } from '../base/mutation/index.ts';
 import { naming, namingAsync, namingTable } from '../base/model/table_errors.ts';
-import { BackendTable, checkDelete, checkSelectorsIn, isBareTarget } from '../base/calls/index.ts';
-import { operationsOf, requireOperations, withSummary } from '../base/calls/index.ts';
-import { writeQueueOf } from '../base/calls/index.ts';
+import {
+  BackendTable,
+  checkDelete,
+  checkSelectorsIn,
+  isBareTarget,
+  operationsOf,
+  requireOperations,
+  withSummary,
+  writeQueueOf,
+} from '../base/calls/index.ts';
 import type { GuardedWrite, OwnTable } from '../base/calls/index.ts';
 import { namingOperation } from '../base/calls/named_rejection.ts';
 import { besideOf, requireBackend, toOwnTable } from './own_table.ts';

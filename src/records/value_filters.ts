@@ -14,10 +14,12 @@ import type {
   ByteRanges,
   ByteTest,
   Column,
+  CompareOperator,
   FilterInput,
+  FilterSpec,
+  Relation,
   ScanOptions,
 } from '../base/model/index.ts';
-import type { CompareOperator, FilterSpec, Relation } from '../base/model/index.ts';
 
 const OPERATORS: Readonly<Record<Relation, CompareOperator>> = {
   '=': 'EQUAL',

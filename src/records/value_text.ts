@@ -1,7 +1,14 @@
 /** Converts the values of a typed table to and from the text of the commands and the HTTP API. */
 import { fromStringBinary } from '../base/cell/index.ts';
-import { TypedText, codecs, encodeShown, fieldTypeIn } from '../base/model/index.ts';
-import { isOnlyEscapes, sizedTypeIn, type SavedTypes } from '../base/model/index.ts';
+import {
+  TypedText,
+  codecs,
+  encodeShown,
+  fieldTypeIn,
+  isOnlyEscapes,
+  sizedTypeIn,
+  type SavedTypes,
+} from '../base/model/index.ts';
 import { parseExactJson } from '../base/text/index.ts';
 
 /** Returns the JSON that stands for a value of MessagePack, or null if that would lose something. */

@@ -17,12 +17,24 @@ import {
   splitParts,
   typeOfColumn,
 } from '../base/model/index.ts';
-import type { ByteRanges, FieldType, Relation } from '../base/model/index.ts';
-import type { SavedTypes, ScanOptions } from '../base/model/index.ts';
+import type {
+  ByteRanges,
+  FieldType,
+  Relation,
+  SavedTypes,
+  ScanOptions,
+} from '../base/model/index.ts';
 import { parseExactJson } from '../base/text/index.ts';
 import { selects } from '../base/mutation/index.ts';
-import { ANY_VALUE, NO_VALUE, hasSeveralProperties, passesIfAbsent } from './value_filters.ts';
-import { prefixRanges, rangeFilter, withFilters } from './value_filters.ts';
+import {
+  ANY_VALUE,
+  NO_VALUE,
+  hasSeveralProperties,
+  passesIfAbsent,
+  prefixRanges,
+  rangeFilter,
+  withFilters,
+} from './value_filters.ts';
 
 const CONDITION = /^\s*(!?)\s*(.+?)\s*(?:(<=|>=|!=|\^=|==?|<|>|\sin\s(?=\s*\[))\s*(.*?)\s*)?$/s;
 

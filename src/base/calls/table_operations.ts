@@ -8,10 +8,24 @@ import {
   normalizeScan,
   toArgumentBytes,
 } from '../model/index.ts';
-import type { Bytes, Condition, Mutation, ReadOptions, ReadSpec } from '../model/index.ts';
-import type { ReplaceOptions, Result, ScanOptions, SteadyReads } from '../model/index.ts';
-import type { Amounts, DeleteSpec, IncrementOptions, PutOptions } from '../model/index.ts';
-import type { Mistakes, TimeRangeSpec, Values } from '../model/index.ts';
+import type {
+  Amounts,
+  Bytes,
+  Condition,
+  DeleteSpec,
+  IncrementOptions,
+  Mistakes,
+  Mutation,
+  PutOptions,
+  ReadOptions,
+  ReadSpec,
+  ReplaceOptions,
+  Result,
+  ScanOptions,
+  SteadyReads,
+  TimeRangeSpec,
+  Values,
+} from '../model/index.ts';
 import { comparisonHolds } from '../mutation/condition.ts';
 import {
   isReplacement,

@@ -1,5 +1,5 @@
 /** MultiRowRangeFilter: rows in any of several ranges, with a seek from one to the next. */
-import { SeekTarget, compareBytes, compareRanges } from '../cell/index.ts';
+import { SeekTarget, compareBytes, compareRanges, toStringBinary } from '../cell/index.ts';
 import type { CellView, SeekKey } from '../cell/index.ts';
 import {
   FILTER_INCLUDE,
@@ -8,7 +8,6 @@ import {
   IllegalArgumentException,
 } from '../model/index.ts';
 import type { FilterCode } from '../model/index.ts';
-import { toStringBinary } from '../cell/index.ts';
 import { BaseFilter } from './filter.ts';
 
 /** An empty start or stop is open. */

@@ -2,9 +2,8 @@
  * The public types of two-phase, interactive and XA transactions. Ids and TSOs are `bigint`, and
  * times are Unix milliseconds.
  */
-import type { GroupTransaction } from './table_api.ts';
+import type { GroupTransaction, Table, TransactResult } from './table_api.ts';
 import { StoreException } from '../../io/index.ts';
-import type { Table, TransactResult } from './table_api.ts';
 import type {
   Bytes,
   DeleteSpec,

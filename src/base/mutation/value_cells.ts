@@ -26,7 +26,6 @@ import {
   DURATION_FORMS,
   toMs,
 } from '../model/index.ts';
-import type { Timestamp } from '../model/index.ts';
 import type {
   AmountInput,
   Amounts,
@@ -36,6 +35,7 @@ import type {
   IncrementOptions,
   MutationOptions,
   PutOptions,
+  Timestamp,
   Value,
   Values,
 } from '../model/index.ts';

@@ -2,14 +2,13 @@
 import { availableParallelism, cpus, totalmem } from 'node:os';
 import { isOnHBase } from '../../base/model/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
-import { replaceFile } from '../../io/index.ts';
+import { VERSION, replaceFile } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { UnsupportedOperationException } from '../../client/index.ts';
 import { exportTables } from '../../tools/export/index.ts';
 import { InterruptedIOException } from '../../tools/common/index.ts';
 import { EXIT_FAILED, EXIT_INTERRUPTED, type CliContext } from '../runtime/context.ts';
 import { errorText } from '../runtime/output.ts';
-import { VERSION } from '../../io/index.ts';
 import { compared, readReports } from './compare.ts';
 import { declareStore } from './declared_store.ts';
 import { Driver } from './driver.ts';

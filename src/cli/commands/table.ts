@@ -17,8 +17,12 @@ import {
   toValueType,
   whileDisabled,
 } from '../../base/model/index.ts';
-import type { ValueType } from '../../base/model/index.ts';
-import type { PortableConnection, FamilySpec, TableDescription } from '../../base/model/index.ts';
+import type {
+  FamilySpec,
+  PortableConnection,
+  TableDescription,
+  ValueType,
+} from '../../base/model/index.ts';
 import { removeTtl } from '../../records/index.ts';
 import { parseDescription } from './table_description.ts';
 import { EXIT_FAILED, UsageError, type CliContext } from '../runtime/context.ts';

@@ -6,9 +6,10 @@ import { type Env, toError } from '../../io/index.ts';
 import {
   DoNotRetryIOException,
   TableExistsException,
+  readIndexes,
+  recordFamiliesOf,
   saveColumnTypes,
 } from '../../base/model/index.ts';
-import { readIndexes, recordFamiliesOf } from '../../base/model/index.ts';
 import type { Connection, Operation, Table } from '../../base/model/index.ts';
 import {
   DEMO_FAMILIES,

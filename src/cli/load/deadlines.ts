@@ -3,8 +3,14 @@
  * which a put sets its record's deadline.
  */
 import { equalBytes, toUtf8 } from '../../base/cell/index.ts';
-import { EXPIRY_QUALIFIER, IllegalArgumentException, NEVER } from '../../base/model/index.ts';
-import { TYPED_DEADLINE, deadlineText, parseDeadline } from '../../base/model/index.ts';
+import {
+  EXPIRY_QUALIFIER,
+  IllegalArgumentException,
+  NEVER,
+  TYPED_DEADLINE,
+  deadlineText,
+  parseDeadline,
+} from '../../base/model/index.ts';
 import { UnreadableFileException } from '../../base/text/index.ts';
 import {
   findValue,

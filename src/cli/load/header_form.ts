@@ -1,7 +1,11 @@
 /** `cellar load` of a CSV or TSV file whose header names the columns. */
 import { IllegalArgumentException, TYPED_KEY } from '../../base/model/index.ts';
-import { UnreadableFileException, isBlank } from '../../base/text/index.ts';
-import { detectDialect, sampleAs } from '../../base/text/index.ts';
+import {
+  UnreadableFileException,
+  detectDialect,
+  isBlank,
+  sampleAs,
+} from '../../base/text/index.ts';
 import type { TextReader, TextRecord } from '../../base/text/index.ts';
 import { findHeaderRow, readRows, repeatsHeader } from './header_row.ts';
 import { NamedRows, type NamedLine } from './named_fields.ts';

@@ -1,6 +1,10 @@
 /** Tells a table's header and rows from the titles above them and the totals below them. */
-import { UnreadableFileException, separatorName } from '../../base/text/index.ts';
-import { isBlank, readRecords } from '../../base/text/index.ts';
+import {
+  UnreadableFileException,
+  isBlank,
+  readRecords,
+  separatorName,
+} from '../../base/text/index.ts';
 import type { Dialect, Sampled, TextReader, TextRecord } from '../../base/text/index.ts';
 import type { FileFlags, LoadLine } from './plan.ts';
 

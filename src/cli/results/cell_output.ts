@@ -1,14 +1,16 @@
 /** Prints the results of gets and scans in each of the command line's formats. */
 import { exactText, toStringBinary } from '../../base/cell/index.ts';
 import {
+  asKeyBytes,
   columnName,
   decodeValue,
   fitsType,
+  hasCodecs,
   misfitText,
   sizedTypeIn,
   typeOfColumn,
+  valueText,
 } from '../../base/model/index.ts';
-import { asKeyBytes, hasCodecs, valueText } from '../../base/model/index.ts';
 import type {
   Cell,
   ColumnTypes,

@@ -1,7 +1,13 @@
 /** `cellar tso serve URL`: one process of an oracle that fails over. */
 import type { Command } from 'commander';
-import { HTTP_HOST, TSO_LEASE_MS, TSO_PORT, TSO_TABLE } from '../../server/index.ts';
-import { checkGuards, startTsoServer } from '../../server/index.ts';
+import {
+  HTTP_HOST,
+  TSO_LEASE_MS,
+  TSO_PORT,
+  TSO_TABLE,
+  checkGuards,
+  startTsoServer,
+} from '../../server/index.ts';
 import type { HostPort } from '../../server/index.ts';
 import { PHYSICAL_LIMIT_MS, tsoFrom } from '../../storage/tso/index.ts';
 import { parseCount, parseInteger } from '../options/arguments.ts';

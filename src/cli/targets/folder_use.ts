@@ -9,8 +9,9 @@
 import { once } from 'node:events';
 import { ConnectionException } from '../../client/index.ts';
 import { openAfterCommands } from '../../embedded/index.ts';
-import { FolderLockedException, RealFs, toError } from '../../io/index.ts';
 import {
+  FolderLockedException,
+  RealFs,
   clearMark,
   isAncestor,
   isMarkOfCommand,
@@ -18,6 +19,7 @@ import {
   readHolderRecord,
   readTerm,
   setMark,
+  toError,
   within,
 } from '../../io/index.ts';
 import type { Env, HeldInRoleException, HolderKind } from '../../io/index.ts';

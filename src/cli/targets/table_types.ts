@@ -2,8 +2,14 @@
 import type { CopiedIndexes, ExpiryRule } from '../../records/index.ts';
 import { fromStringBinary } from '../../base/cell/index.ts';
 import type { RemoteConnection } from '../../client/index.ts';
-import { RecordCheck, checkKey, openToolTable, readExpiryRule } from '../../records/index.ts';
-import { encodeText, withConditions } from '../../records/index.ts';
+import {
+  RecordCheck,
+  checkKey,
+  encodeText,
+  openToolTable,
+  readExpiryRule,
+  withConditions,
+} from '../../records/index.ts';
 import { StoreException } from '../../io/index.ts';
 import {
   columnName,
@@ -20,11 +26,13 @@ import {
 import type {
   BoundSides,
   CellInput,
+  IndexHolder,
   KeyRole,
+  PortableTable,
   SavedTypes,
+  ScanOptions,
   TypesHolder,
 } from '../../base/model/index.ts';
-import type { IndexHolder, PortableTable, ScanOptions } from '../../base/model/index.ts';
 import { parseColumn } from '../options/arguments.ts';
 import { UsageError, type CliContext, type TargetConnection } from '../runtime/context.ts';
 import type { Target } from './target.ts';

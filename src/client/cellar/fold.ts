@@ -2,9 +2,8 @@
 import { compareBytes } from '../../base/cell/index.ts';
 import type { ScanRequest } from '../../base/calls/index.ts';
 import { Fold } from '../../records/types/fold.ts';
-import type { FoldSpec } from '../../base/model/fold_spec.ts';
+import type { FoldSpec, GroupLists } from '../../base/model/fold_spec.ts';
 import { Groups, type FoldStep } from '../../records/types/groups.ts';
-import type { GroupLists } from '../../base/model/fold_spec.ts';
 import type { ScanPage } from '../../protocol/cellar/index.ts';
 import { codeOf } from '../rpc/session.ts';
 import { scanOptions } from './arguments.ts';

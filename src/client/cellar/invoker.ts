@@ -1,6 +1,6 @@
 /** Calls methods of a Cellar server's embedded API through its extension of the RPC. */
 import { resolve } from 'node:path';
-import { afterMicrotasks, nextTick, toError } from '../../io/index.ts';
+import { afterMicrotasks, isBucketUrl, nextTick, toError } from '../../io/index.ts';
 import type { ExtensionTarget } from '../../protocol/cellar/index.ts';
 import { withSignal } from '../options.ts';
 import type { Limits } from '../options.ts';
@@ -8,7 +8,6 @@ import type { Operation, Session } from '../rpc/session.ts';
 import { NOTICE_LIMITS, describeCall, noticeOf } from './link.ts';
 import type { Call, HeldStore, HeldWrites, Link, SharedFolder } from './link.ts';
 import type { LocalRead, LocalTable } from './local_reads.ts';
-import { isBucketUrl } from '../../io/index.ts';
 
 export class Invoker {
   readonly session: Session;

@@ -1,15 +1,34 @@
 /** The backend of a table on a Cellar server. Each call runs there on the embedded backend. */
 import { BackendTable, sendBatch, toScan } from '../../base/calls/index.ts';
-import type { BatchRequest, ExplainRequest, ReadRequest } from '../../base/calls/index.ts';
-import type { RegionRequest, ScanRequest, TableBackend } from '../../base/calls/index.ts';
-import type { HeldWrite, WriteRequest } from '../../base/calls/index.ts';
+import type {
+  BatchRequest,
+  ExplainRequest,
+  HeldWrite,
+  ReadRequest,
+  RegionRequest,
+  ScanRequest,
+  TableBackend,
+  WriteRequest,
+} from '../../base/calls/index.ts';
 import type { FoldSpec, GroupLists } from '../../base/model/fold_spec.ts';
 import { forExistence, preparedSpecOf, type GroupTransaction } from '../../base/model/index.ts';
-import type { Bytes, CheckAndMutateResult, FillStep } from '../../base/model/index.ts';
-import type { Operation, OperationOutcome, PortableRegion } from '../../base/model/index.ts';
-import type { ReadExplanation, RefreshPosition, RefreshStep } from '../../base/model/index.ts';
-import type { Result, ScanOptions, Scanner, SteadyReads } from '../../base/model/index.ts';
-import type { Table, TransactResult } from '../../base/model/index.ts';
+import type {
+  Bytes,
+  CheckAndMutateResult,
+  FillStep,
+  Operation,
+  OperationOutcome,
+  PortableRegion,
+  ReadExplanation,
+  RefreshPosition,
+  RefreshStep,
+  Result,
+  ScanOptions,
+  Scanner,
+  SteadyReads,
+  Table,
+  TransactResult,
+} from '../../base/model/index.ts';
 import { ownRow } from '../../base/mutation/index.ts';
 import { andThen } from '../../io/index.ts';
 import { steadyReadsOf } from '../../records/index.ts';

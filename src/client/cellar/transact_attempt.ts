@@ -22,7 +22,7 @@ import {
 } from '../../base/model/index.ts';
 import type { Nonce, Result, ScanSpec, TransactTable, KeyedTable } from '../../base/model/index.ts';
 import { tenantLengthOf, type SplitGroups } from '../../base/model/descriptors/split_policy.ts';
-import { PackedWriter, checkCells, checkRow } from '../../base/mutation/index.ts';
+import { PackedWriter, checkCells, checkRow, methodOfMutation } from '../../base/mutation/index.ts';
 import type {
   CallerMutation,
   HiddenListener,
@@ -35,7 +35,6 @@ import type {
   TransactStep,
   WorkStep,
 } from '../../protocol/cellar/index.ts';
-import { methodOfMutation } from '../../base/mutation/index.ts';
 import { TimeoutException } from '../errors.ts';
 import { Operation, codeOf } from '../rpc/session.ts';
 import { nonceOf, scanOptions, shortReadOptions } from './arguments.ts';

@@ -21,9 +21,9 @@ import {
 } from '../../base/model/index.ts';
 import { createWith } from '../../base/model/conveniences.ts';
 import { mapExistingTables } from '../../base/model/existing_tables.ts';
-import type { CreateTableOptions } from '../../base/model/index.ts';
 import type {
   Bytes,
+  CreateTableOptions,
   DropOptions,
   FamilySpec,
   PortableAdmin,

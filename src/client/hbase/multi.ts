@@ -3,8 +3,7 @@
  * call, region or action; the failed actions are grouped and sent again.
  */
 import { failed } from '../../base/calls/index.ts';
-import { checkRow } from '../../base/mutation/index.ts';
-import { isBlind } from '../../base/mutation/index.ts';
+import { checkRow, isBlind } from '../../base/mutation/index.ts';
 import type { OperationOutcome, Result } from '../../base/model/index.ts';
 import {
   joinResults,

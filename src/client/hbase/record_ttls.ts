@@ -4,8 +4,12 @@
  */
 import { equalBytes, toUtf8 } from '../../base/cell/index.ts';
 import { PagedScanner } from '../../base/calls/index.ts';
-import { parseDeadline } from '../../base/model/index.ts';
-import { EXPIRY_QUALIFIER, normalizeScan, readSavedTypes } from '../../base/model/index.ts';
+import {
+  EXPIRY_QUALIFIER,
+  normalizeScan,
+  parseDeadline,
+  readSavedTypes,
+} from '../../base/model/index.ts';
 import type {
   Cell,
   PortableTable,

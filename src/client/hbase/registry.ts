@@ -1,8 +1,7 @@
 /** Finds the server of hbase:meta and the active master, through ZooKeeper or ClientMetaService. */
 import { isError } from '../../io/index.ts';
 import { NO_BYTES } from '../../base/cell/index.ts';
-import { EXTENSION_FIELD } from '../../protocol/hbase/index.ts';
-import { Fields, decodeServerName } from '../../protocol/hbase/index.ts';
+import { EXTENSION_FIELD, Fields, decodeServerName } from '../../protocol/hbase/index.ts';
 import type { ProtoReader } from '../../protocol/hbase/index.ts';
 import {
   AuthenticationException,

@@ -1,12 +1,27 @@
 /** The backend of a table over HBase's native protocol. */
 import { FIRST_KEY, sendBatch } from '../../base/calls/index.ts';
-import type { BatchRequest, ReadRequest, RegionRequest } from '../../base/calls/index.ts';
-import type { ScanRequest, TableBackend, WriteRequest } from '../../base/calls/index.ts';
+import type {
+  BatchRequest,
+  ReadRequest,
+  RegionRequest,
+  ScanRequest,
+  TableBackend,
+  WriteRequest,
+} from '../../base/calls/index.ts';
 import { NO_BYTES } from '../../base/cell/index.ts';
 import { canonicalTableName, type GroupTransaction } from '../../base/model/index.ts';
-import type { Bytes, CheckAndMutateResult, FilterSpec } from '../../base/model/index.ts';
-import type { KeyedTable, OperationOutcome, PortableRegion } from '../../base/model/index.ts';
-import type { Result, ScanSpec, Scanner, TransactResult } from '../../base/model/index.ts';
+import type {
+  Bytes,
+  CheckAndMutateResult,
+  FilterSpec,
+  KeyedTable,
+  OperationOutcome,
+  PortableRegion,
+  Result,
+  ScanSpec,
+  Scanner,
+  TransactResult,
+} from '../../base/model/index.ts';
 import { isReplacement, ownRow } from '../../base/mutation/index.ts';
 import {
   encodeScanOptions,

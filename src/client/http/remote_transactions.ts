@@ -1,5 +1,5 @@
 /** Two-phase transactions on a server, over its HTTP API. */
-import { asBadRequest, checkCall } from '../../base/calls/index.ts';
+import { TRANSACTIONS_CHECKS, asBadRequest, checkCall } from '../../base/calls/index.ts';
 import { requireArray, fromDuration } from '../../base/model/index.ts';
 import type {
   CommitRequestOptions,
@@ -17,7 +17,6 @@ import type {
   TransactionStatus,
   Transactions,
 } from '../../base/model/index.ts';
-import { TRANSACTIONS_CHECKS } from '../../base/calls/index.ts';
 import { statusOfJson } from './api_client.ts';
 import type { ApiClient, ApiJson } from './api_client.ts';
 import { encodeLine } from './load_line.ts';

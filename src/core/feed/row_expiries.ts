@@ -11,8 +11,15 @@
  * If the rows do not fit into memory, only those that expire before a *horizon* are kept, and the
  * whole range is read when half of them are gone.
  */
-import { END, WAIT, compareBytes, mapKeyOf } from '../../base/cell/index.ts';
-import { tagsAtOf, timestampAt, u32 } from '../../base/cell/index.ts';
+import {
+  END,
+  WAIT,
+  compareBytes,
+  mapKeyOf,
+  tagsAtOf,
+  timestampAt,
+  u32,
+} from '../../base/cell/index.ts';
 import {
   PACKED_CELL_HEADER,
   TTL_FOREVER,

@@ -9,8 +9,9 @@ import {
   crc32c,
   putU32,
   rowLengthAt,
+  timestampAt,
+  u64,
 } from '../../base/cell/index.ts';
-import { timestampAt, u64 } from '../../base/cell/index.ts';
 import type { TableState, TransactionHost } from '../engine/index.ts';
 import { invariant } from '../../io/index.ts';
 import { TransactionException } from '../../base/model/index.ts';

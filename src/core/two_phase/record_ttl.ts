@@ -1,6 +1,15 @@
 /** Gives the puts of a load the `ttl` of a table whose records expire as a whole. */
-import { LATEST, TIMESTAMP_SIZE, TYPE_DELETE_COLUMN, TYPE_PUT } from '../../base/cell/index.ts';
-import { putU16, putU32, tagsAtOf, timestampAt, u64 } from '../../base/cell/index.ts';
+import {
+  LATEST,
+  TIMESTAMP_SIZE,
+  TYPE_DELETE_COLUMN,
+  TYPE_PUT,
+  putU16,
+  putU32,
+  tagsAtOf,
+  timestampAt,
+  u64,
+} from '../../base/cell/index.ts';
 import { mapsOfFamily, readSavedTypes } from '../../base/model/index.ts';
 import { findTtl, limitedSizeAt, ttlTags } from '../../base/mutation/index.ts';
 import type { MutationBuffer } from '../../storage/region/index.ts';

@@ -4,8 +4,12 @@
  * timeout, is heuristically completed: `recover` lists it until `forget`.
  */
 import { CorruptionException, IoException, StoreException, isError } from '../../io/index.ts';
-import { LogFailedException, StoreClosedException } from '../../base/model/index.ts';
-import { TransactionException, XaException } from '../../base/model/index.ts';
+import {
+  LogFailedException,
+  StoreClosedException,
+  TransactionException,
+  XaException,
+} from '../../base/model/index.ts';
 import type {
   LoadOperation,
   LoadOptions,

@@ -8,8 +8,17 @@
  *
  * All functions throw the system's errors.
  */
-import { closeSync, constants, fstatSync, ftruncateSync, openSync } from 'node:fs';
-import { readSync, rmSync, statSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  readSync,
+  rmSync,
+  statSync,
+  writeSync,
+} from 'node:fs';
 import type { BigIntStats } from 'node:fs';
 import * as path from 'node:path';
 import { writeNewFileSync } from '../real/owners.ts';

@@ -3,8 +3,17 @@
  * about a hundred, and each takes several times as long through Node's thread pool as it does here.
  * Syncs, removals and large transfers wait for the disk, so they always go to the pool.
  */
-import { close, closeSync, open, openSync, promises } from 'node:fs';
-import { mkdirSync, readFileSync, readdirSync, statSync } from 'node:fs';
+import {
+  close,
+  closeSync,
+  mkdirSync,
+  open,
+  openSync,
+  promises,
+  readFileSync,
+  readdirSync,
+  statSync,
+} from 'node:fs';
 import type { Stats } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { realPath, realPathSync } from './real_path.ts';

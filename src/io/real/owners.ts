@@ -7,9 +7,22 @@
  * therefore changed through its descriptor, and only under two conditions: the entry is new, and
  * its folder belongs to the owner or is reached without a link.
  */
-import { accessSync, closeSync, constants, existsSync, fchmodSync, fchownSync } from 'node:fs';
-import { fstatSync, lstatSync } from 'node:fs';
-import { mkdirSync, openSync, readdirSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
+import {
+  accessSync,
+  closeSync,
+  constants,
+  existsSync,
+  fchmodSync,
+  fchownSync,
+  fstatSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readlinkSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import type { Stats } from 'node:fs';
 import * as path from 'node:path';
 import type { FileSystem, FolderAccess } from '../env.ts';

@@ -19,8 +19,13 @@ import { WriteRequest, forRowsWrite, toRequest, toRowConditions } from '../../ba
 import type { BatchRequest } from '../../base/calls/index.ts';
 import { equalBytes } from '../../base/cell/index.ts';
 import { requireArray } from '../../base/model/index.ts';
-import type { Condition, HiddenPut, Result } from '../../base/model/index.ts';
-import type { CheckAndMutateResult, MutateRowsOptions } from '../../base/model/index.ts';
+import type {
+  CheckAndMutateResult,
+  Condition,
+  HiddenPut,
+  MutateRowsOptions,
+  Result,
+} from '../../base/model/index.ts';
 import {
   PackedReader,
   isReplacement,

@@ -9,9 +9,20 @@ import { NO_BYTES, NO_WORDS, TYPE_PUT, copyRange, wordsOf } from '../../base/cel
 import { putVarint, spanAt, spanLength } from '../../base/codec/index.ts';
 import type { PlainRow } from '../../base/codec/index.ts';
 import type { RowShape } from '../../base/model/index.ts';
-import { CELL_FAMILY, CELL_QUALIFIER, CELL_ROW, CELL_TIMESTAMP } from './cell_writer.ts';
-import { CELL_TYPE, CELL_VALUE, GROWTH_MAX, RESULT_CELL, SEVEN_BITS } from './cell_writer.ts';
-import { fieldSize, putVarint64, varintSize } from './cell_writer.ts';
+import {
+  CELL_FAMILY,
+  CELL_QUALIFIER,
+  CELL_ROW,
+  CELL_TIMESTAMP,
+  CELL_TYPE,
+  CELL_VALUE,
+  GROWTH_MAX,
+  RESULT_CELL,
+  SEVEN_BITS,
+  fieldSize,
+  putVarint64,
+  varintSize,
+} from './cell_writer.ts';
 import type { ProtoWriter } from './proto_writer.ts';
 
 const WORD_SIZE = 4;

@@ -1,6 +1,12 @@
 /** Validates the option `expiry` of a declaration, and reads the saved rule for writers. */
-import { IllegalArgumentException, TTL_FOREVER } from '../../base/model/index.ts';
-import { isOnHBase, mapsOfFamily, readSavedTypes, shown } from '../../base/model/index.ts';
+import {
+  IllegalArgumentException,
+  TTL_FOREVER,
+  isOnHBase,
+  mapsOfFamily,
+  readSavedTypes,
+  shown,
+} from '../../base/model/index.ts';
 import type {
   IndexHolder,
   PortableConnection,

@@ -20,13 +20,21 @@ import {
   columnKey,
   isDelta,
   isReplacement,
+  selects,
+  toReplacement,
+  ttlOfTags,
+  withoutCells,
 } from '../../base/mutation/index.ts';
-import { selects, toReplacement, ttlOfTags, withoutCells } from '../../base/mutation/index.ts';
 import type { CallerMutation, CellKey } from '../../base/mutation/index.ts';
 import type { TransactionBackend } from '../../base/calls/transaction_backend.ts';
 import type { ExpiryRule, IsRecord } from './expiry_rule.ts';
-import { DEADLINE_QUALIFIER, checkTtl, isDeadlineCell } from './seal.ts';
-import { parseDeadlineCell, sealRecord } from './seal.ts';
+import {
+  DEADLINE_QUALIFIER,
+  checkTtl,
+  isDeadlineCell,
+  parseDeadlineCell,
+  sealRecord,
+} from './seal.ts';
 
 type Value = Pick<Cell, 'family' | 'qualifier' | 'value'>;
 

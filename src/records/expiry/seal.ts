@@ -3,8 +3,13 @@
  * and computes the one TTL that all its cells get.
  */
 import { equalBytes, toBytes, toUtf8 } from '../../base/cell/index.ts';
-import { EXPIRY_QUALIFIER, IllegalArgumentException } from '../../base/model/index.ts';
-import { deadlineText, parseDeadline, toValueBytes } from '../../base/model/index.ts';
+import {
+  EXPIRY_QUALIFIER,
+  IllegalArgumentException,
+  deadlineText,
+  parseDeadline,
+  toValueBytes,
+} from '../../base/model/index.ts';
 import type { CellInput } from '../../base/model/index.ts';
 import type { ExpiryRule } from './expiry_rule.ts';
 

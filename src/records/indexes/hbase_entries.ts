@@ -1,8 +1,13 @@
 /** The entries that a record has on Apache HBase, whose clients cannot read the TTL of a cell. */
 import { NO_BYTES, equalBytes } from '../../base/cell/index.ts';
 import { spareStates } from '../../base/model/index.ts';
-import type { IndexEntries, IndexedColumn, Lifetime } from '../../base/model/index.ts';
-import type { Operation, Result } from '../../base/model/index.ts';
+import type {
+  IndexEntries,
+  IndexedColumn,
+  Lifetime,
+  Operation,
+  Result,
+} from '../../base/model/index.ts';
 import { HBASE_TTL_MARGIN_MS } from './index_declaration.ts';
 
 export interface Entry {

@@ -7,8 +7,10 @@
  * of the index's family. So the condition notices a value that has changed and changed back, and no
  * writer deletes an entry that another has just put.
  */
-import { LATEST, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../base/cell/index.ts';
 import {
+  LATEST,
+  TYPE_DELETE_COLUMN,
+  TYPE_DELETE_FAMILY,
   TYPE_DELETE_FAMILY_VERSION,
   TYPE_PUT,
   equalBytes,
@@ -17,21 +19,26 @@ import {
 import { overriding, RealRandom } from '../../io/index.ts';
 import { copyArgument } from '../../base/model/argument_copy.ts';
 import { ALL_OUTCOMES, batchWith, failed } from '../../base/model/conveniences.ts';
-import { DoNotRetryIOException, IllegalArgumentException } from '../../base/model/index.ts';
-import { familySettings, scanOfRecords } from '../../base/model/index.ts';
-import type { Bytes, Column, GroupTransaction, ReadOptions } from '../../base/model/index.ts';
+import {
+  DoNotRetryIOException,
+  IllegalArgumentException,
+  familySettings,
+  scanOfRecords,
+} from '../../base/model/index.ts';
 import type {
+  Bytes,
+  Column,
+  GroupTransaction,
   IndexEntries,
   IndexHolder,
   IndexedColumn,
   Lifetime,
   Mutation,
   Operation,
-} from '../../base/model/index.ts';
-import type {
   PortableConnection,
   PortableTable,
   PortableTransaction,
+  ReadOptions,
   TransactOptions,
 } from '../../base/model/index.ts';
 import {

@@ -1,18 +1,30 @@
 /** Builds, rebuilds and drops the indexes of a table, on every kind of connection. */
 import { mapKeyOf } from '../../base/cell/index.ts';
 import { StoreException } from '../../io/index.ts';
-import { DuplicateValueException, IllegalArgumentException } from '../../base/model/index.ts';
 import {
+  DuplicateValueException,
+  IllegalArgumentException,
   IndexEntries,
   TTL_FOREVER,
+  alterTypes,
   incompleteIndexesOf,
   isFirstBuild,
+  isOnHBase,
+  readIndexes,
+  withRemedy,
 } from '../../base/model/index.ts';
-import { alterTypes, isOnHBase, readIndexes, withRemedy } from '../../base/model/index.ts';
-import type { FillStep, IndexHost, PortableConnection } from '../../base/model/index.ts';
+import type {
+  Duplicate,
+  FillStep,
+  IndexDefinition,
+  IndexHost,
+  PortableConnection,
+  RefreshPosition,
+  SavedIndex,
+  TableSchema,
+  TypesChange,
+} from '../../base/model/index.ts';
 import type { IndexProgress } from '../types/index.ts';
-import type { Duplicate, IndexDefinition, RefreshPosition } from '../../base/model/index.ts';
-import type { SavedIndex, TableSchema, TypesChange } from '../../base/model/index.ts';
 import { keyedTableOf, shownKey } from '../../base/model/shown_keys.ts';
 import { completeOnHBase, fillOnHBase } from './hbase_builds.ts';
 import { recordTtlOf, refuseUnique, ttlOf, withIndexes } from './index_declaration.ts';

@@ -1,28 +1,33 @@
 /** Checks the indexes of a declaration, and plans the change of a descriptor that they need. */
 import { RealRandom } from '../../io/index.ts';
 import {
+  COMPLETE_ATTRIBUTE,
+  FIRST_BUILD_ATTRIBUTE,
   INDEXED_TYPES,
   INDEX_ATTRIBUTE,
   IllegalArgumentException,
-} from '../../base/model/index.ts';
-import {
-  COMPLETE_ATTRIBUTE,
-  FIRST_BUILD_ATTRIBUTE,
   TTL_FOREVER,
   TYPES_ATTRIBUTE,
   builtInTypeOf,
   checkOptionNames,
-} from '../../base/model/index.ts';
-import {
   entryFamilyOf,
   familyOfName,
   isSameDefinition,
   readIndexMember,
+  readIndexes,
+  readSavedTypes,
+  requireObject,
+  shown,
+  storedIndex,
+  withIndexMember,
 } from '../../base/model/index.ts';
-import { readIndexes, readSavedTypes, requireObject, shown } from '../../base/model/index.ts';
-import { storedIndex, withIndexMember } from '../../base/model/index.ts';
-import type { FamilySpec, IndexDefinition, IndexPart } from '../../base/model/index.ts';
-import type { TableSchema, TypesChange } from '../../base/model/index.ts';
+import type {
+  FamilySpec,
+  IndexDefinition,
+  IndexPart,
+  TableSchema,
+  TypesChange,
+} from '../../base/model/index.ts';
 import { compressionOf } from '../compression.ts';
 import { savedNameOf, type RecordSchema } from '../record_schema.ts';
 

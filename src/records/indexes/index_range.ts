@@ -8,8 +8,10 @@ import {
   BUILT_IN_CODECS,
   ENTRY_PREFIX_LENGTH,
   IllegalArgumentException,
+  requireArray,
+  shown,
+  toValueBytes,
 } from '../../base/model/index.ts';
-import { requireArray, shown, toValueBytes } from '../../base/model/index.ts';
 import type { IndexEntries, IndexedColumn, ScanOptions } from '../../base/model/index.ts';
 import { encodingsOf } from '../../base/model/saved_types/codecs.ts';
 import { refuseUnsetPrefix } from '../../base/calls/reads.ts';

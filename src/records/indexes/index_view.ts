@@ -2,17 +2,24 @@
 import { ROW_LENGTH_MAX } from '../../base/cell/index.ts';
 import { andThen } from '../../io/index.ts';
 import { copyArgument } from '../../base/model/argument_copy.ts';
-import { ENTRY_PREFIX_LENGTH, justAfter } from '../../base/model/index.ts';
 import {
+  ENTRY_PREFIX_LENGTH,
   IllegalArgumentException,
   checkOptionNames,
+  justAfter,
   normalizeScan,
   withOnlyValues,
 } from '../../base/model/index.ts';
-import type { AsOf, GroupTransaction, IndexEntries } from '../../base/model/index.ts';
-import type { Result, ScanOptions, ScanSpec } from '../../base/model/index.ts';
+import type {
+  AsOf,
+  GroupTransaction,
+  IndexEntries,
+  Result,
+  ScanOptions,
+  ScanSpec,
+  SteadyReads,
+} from '../../base/model/index.ts';
 import type { PageOptions } from '../types/index.ts';
-import type { SteadyReads } from '../../base/model/index.ts';
 import { Fold } from '../types/fold.ts';
 import { countSpecOf, type FoldSpec } from '../../base/model/fold_spec.ts';
 import { countOf } from '../types/groups.ts';

@@ -2,8 +2,14 @@
 import { ROW_LENGTH_MAX, afterPrefix, compareBytes } from '../../base/cell/index.ts';
 import { StoreException, andThen } from '../../io/index.ts';
 import { ONLY_VALUES, justAfter, withOnlyValues } from '../../base/model/index.ts';
-import type { IndexEntries, PortableTable, Result, ScanSpec } from '../../base/model/index.ts';
-import type { AsOf, SteadyReads } from '../../base/model/index.ts';
+import type {
+  AsOf,
+  IndexEntries,
+  PortableTable,
+  Result,
+  ScanSpec,
+  SteadyReads,
+} from '../../base/model/index.ts';
 import type { EntryBounds } from '../../base/model/saved_types/indexes/entry_test.ts';
 import { countUpTo } from '../pages.ts';
 import type { ReadPlan } from '../record_reads.ts';

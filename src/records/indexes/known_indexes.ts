@@ -4,8 +4,11 @@ import {
   IllegalArgumentException,
   IndexEntries,
   IndexNotReadyException,
+  isOnHBase,
+  isSameDefinition,
+  readIndexes,
+  shown,
 } from '../../base/model/index.ts';
-import { isOnHBase, isSameDefinition, readIndexes, shown } from '../../base/model/index.ts';
 import type { IndexHolder, PortableConnection, SavedIndex } from '../../base/model/index.ts';
 import { keyedTableOf, type KeyedTable } from '../../base/model/shown_keys.ts';
 import { ownTable } from '../own_table.ts';

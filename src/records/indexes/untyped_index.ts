@@ -2,9 +2,14 @@
 import type { OwnTable } from '../../base/calls/index.ts';
 import { toError } from '../../io/index.ts';
 import { IllegalArgumentException, encodeShown, splitParts } from '../../base/model/index.ts';
-import type { IndexEntries, PortableConnection, Result } from '../../base/model/index.ts';
+import type {
+  IndexEntries,
+  PortableConnection,
+  Result,
+  ScanOptions,
+  Scanner,
+} from '../../base/model/index.ts';
 import type { Page } from '../types/index.ts';
-import type { ScanOptions, Scanner } from '../../base/model/index.ts';
 import { countSpecOf } from '../../base/model/fold_spec.ts';
 import { countOf } from '../types/groups.ts';
 import { refuseUnsetPrefix } from '../../base/calls/reads.ts';

@@ -16,8 +16,14 @@ import type {
 import type { TypesAdmin } from '../../base/model/saved_types/save.ts';
 import type { Bytes, DeleteRangeOptions, PutOptions } from '../../base/model/requests.ts';
 import type { IndexKey, IndexReadOptions, IndexScanOptions } from './index_types.ts';
-import type { AggregateOptions, Aggregated, Grouping } from './totals_types.ts';
-import type { OrderedName, SummedName, TotalsRange } from './totals_types.ts';
+import type {
+  AggregateOptions,
+  Aggregated,
+  Grouping,
+  OrderedName,
+  SummedName,
+  TotalsRange,
+} from './totals_types.ts';
 import type { KeyInput, KeyPrefix } from './ordered_key.ts';
 import type { SelectOption, Selection, WatchEvent } from './query_types.ts';
 import type {

@@ -11,8 +11,14 @@ import type {
   RangeWhereOption,
   FirstOfOption,
 } from './query_types.ts';
-import type { AggregateOptions, Aggregated, Grouping } from './totals_types.ts';
-import type { OrderedName, SummedName, TotalsRange } from './totals_types.ts';
+import type {
+  AggregateOptions,
+  Aggregated,
+  Grouping,
+  OrderedName,
+  SummedName,
+  TotalsRange,
+} from './totals_types.ts';
 import type {
   Columns,
   InParts,

@@ -12,11 +12,24 @@ import type {
   ScanOptions,
 } from '../../base/model/requests.ts';
 import type { Codec } from '../../base/model/saved_types/codecs.ts';
-import type { InputOfField, MapField, NamesOf } from './fields.ts';
-import type { RecordOf, RequiredField, ValueOfField } from './fields.ts';
+import type {
+  InputOfField,
+  MapField,
+  NamesOf,
+  RecordOf,
+  RequiredField,
+  ValueOfField,
+} from './fields.ts';
 import type { KeyInput, KeyPrefix } from './ordered_key.ts';
-import type { FieldName, Projection, SelectOption, Selected } from './query_types.ts';
-import type { RangeWhereOption, Selection, WhereOption } from './query_types.ts';
+import type {
+  FieldName,
+  Projection,
+  RangeWhereOption,
+  SelectOption,
+  Selected,
+  Selection,
+  WhereOption,
+} from './query_types.ts';
 
 /** Codecs by `family:qualifier`. */
 export type ColumnCodecs = Readonly<Record<`${string}:${string}`, Codec<unknown>>>;

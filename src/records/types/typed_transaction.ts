@@ -5,13 +5,36 @@
 import type { GroupTransaction } from '../../base/model/table_api.ts';
 import type { Bytes, PutOptions, ReadOptions } from '../../base/model/requests.ts';
 import type { KeyInput } from './ordered_key.ts';
-import type { FieldVersion, HistoryOptions, NamedValue } from './query_types.ts';
-import type { Selection, ValueName, FirstOfOption, RangeWhereOption } from './query_types.ts';
+import type {
+  FieldVersion,
+  FirstOfOption,
+  HistoryOptions,
+  NamedValue,
+  RangeWhereOption,
+  Selection,
+  ValueName,
+} from './query_types.ts';
 import type { TypedReader } from './typed_reader.ts';
-import type { AmountsOf, Columns, CounterOptions, InParts, Page } from './typed_requests.ts';
-import type { PageOptions, Projected, PutValues, Read, RemovableName } from './typed_requests.ts';
-import type { SumsOf, TypedDeleteSpec, TypedReplaceOptions, TypedRow } from './typed_requests.ts';
-import type { TypedScan, TypedScanOptions, UpdateOptions, ValuesOf } from './typed_requests.ts';
+import type {
+  AmountsOf,
+  Columns,
+  CounterOptions,
+  InParts,
+  Page,
+  PageOptions,
+  Projected,
+  PutValues,
+  Read,
+  RemovableName,
+  SumsOf,
+  TypedDeleteSpec,
+  TypedReplaceOptions,
+  TypedRow,
+  TypedScan,
+  TypedScanOptions,
+  UpdateOptions,
+  ValuesOf,
+} from './typed_requests.ts';
 
 /**
  * A typed table within a transaction: the `tx` of its `transact`, or the result of its `within(tx)`

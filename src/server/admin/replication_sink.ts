@@ -12,8 +12,13 @@ import {
   u32,
 } from '../../base/cell/index.ts';
 import { Shipment } from '../../tools/migration/index.ts';
-import { DoNotRetryIOException, canonicalTableName } from '../../base/model/index.ts';
-import { isEntryFamily, isEntryRow, recordFamiliesOf } from '../../base/model/index.ts';
+import {
+  DoNotRetryIOException,
+  canonicalTableName,
+  isEntryFamily,
+  isEntryRow,
+  recordFamiliesOf,
+} from '../../base/model/index.ts';
 import { ASYNC_WAL, mutationOfBlock } from '../../base/mutation/index.ts';
 import type { ByteMutation } from '../../base/mutation/index.ts';
 import type { Decoded } from '../../protocol/hbase/admin/schema.ts';

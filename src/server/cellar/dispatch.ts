@@ -3,8 +3,20 @@ import type { StoreConnection } from '../../embedded/index.ts';
 import { IllegalArgumentException, requireText, shown } from '../../base/model/index.ts';
 import type { Bytes, ReadOptions, ScanOptions, TransactionName } from '../../base/model/index.ts';
 import { AccessDeniedException } from '../errors.ts';
-import { ADMIN, CONNECTION, TRANSACTIONS, XA, callMethod } from './methods.ts';
-import { FEEDS, GROUPS, PINS, SCANS, SESSION, TASKS, TRANSACTS } from './methods.ts';
+import {
+  ADMIN,
+  CONNECTION,
+  FEEDS,
+  GROUPS,
+  PINS,
+  SCANS,
+  SESSION,
+  TASKS,
+  TRANSACTIONS,
+  TRANSACTS,
+  XA,
+  callMethod,
+} from './methods.ts';
 import type { ClientSession } from './session.ts';
 import type { SessionDependencies } from './session_resources.ts';
 

@@ -1,8 +1,13 @@
 /** Runs a `getMany` in parts at one read point. Between them it yields, and waits for memory. */
-import { BYTES_AT_ONCE, GETS_AT_FIRST, GETS_AT_ONCE_MAX } from '../../base/calls/index.ts';
+import {
+  BYTES_AT_ONCE,
+  GETS_AT_FIRST,
+  GETS_AT_ONCE_MAX,
+  toRead,
+  toRows,
+} from '../../base/calls/index.ts';
 import type { ReadMeter } from '../../base/calls/index.ts';
 import type { Caller } from '../../core/engine/index.ts';
-import { toRead, toRows } from '../../base/calls/index.ts';
 import { yieldToLoop } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { DoNotRetryIOException } from '../../base/model/index.ts';

@@ -10,7 +10,7 @@ import type {
   TransactResult,
   WideTransaction,
 } from '../../base/model/index.ts';
-import { isDelta, malformedPacked } from '../../base/mutation/index.ts';
+import { isDelta, malformedPacked, methodOfMutation } from '../../base/mutation/index.ts';
 import type { RegionBounds } from '../../base/mutation/index.ts';
 import { operationsOf } from '../../base/calls/index.ts';
 import type { ReadMeter } from '../../base/calls/index.ts';
@@ -24,7 +24,6 @@ import type {
   WorkStep,
 } from '../../protocol/cellar/index.ts';
 import { unpackMutations } from '../../protocol/cellar/index.ts';
-import { methodOfMutation } from '../../base/mutation/index.ts';
 import type { CallLists } from './call_list.ts';
 import type { CallMemory } from './call_memory.ts';
 import { callMethod, methodNames } from './methods.ts';

@@ -2,11 +2,21 @@
 import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 import { readExactly } from '../../client/index.ts';
-import { IoException, connectionsAllowed, isAbstractName, socketPathsOf } from '../../io/index.ts';
-import { keepSocketFile } from '../../io/index.ts';
+import {
+  IoException,
+  connectionsAllowed,
+  isAbstractName,
+  keepSocketFile,
+  socketPathsOf,
+} from '../../io/index.ts';
 import type { Env, HolderRecord } from '../../io/index.ts';
-import { CHALLENGE_SIZE, LOCAL_PURPOSES, PROOF_SIZE } from '../../protocol/cellar/index.ts';
-import { isProof, proofOf } from '../../protocol/cellar/index.ts';
+import {
+  CHALLENGE_SIZE,
+  LOCAL_PURPOSES,
+  PROOF_SIZE,
+  isProof,
+  proofOf,
+} from '../../protocol/cellar/index.ts';
 import type { LocalPurpose } from '../../protocol/cellar/index.ts';
 
 const HANDSHAKES_MAX = 256;

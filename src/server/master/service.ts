@@ -1,7 +1,12 @@
 /** Services whose messages are those of `protocol/hbase/admin/schema.ts`. */
 import { decodeRequest, encodeResponse } from '../../protocol/hbase/admin/codec.ts';
-import type { AdminMethod, Decoded, Encodable } from '../../protocol/hbase/admin/schema.ts';
-import type { RequestName, ResponseName } from '../../protocol/hbase/admin/schema.ts';
+import type {
+  AdminMethod,
+  Decoded,
+  Encodable,
+  RequestName,
+  ResponseName,
+} from '../../protocol/hbase/admin/schema.ts';
 import { Fields } from '../../protocol/hbase/index.ts';
 import { serviceOf } from '../meta/handlers.ts';
 import type { Handlers } from '../meta/handlers.ts';

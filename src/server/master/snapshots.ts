@@ -6,8 +6,8 @@ import {
   DoNotRetryIOException,
   SnapshotExistsException,
   TableNotFoundException,
+  canonicalTableName,
 } from '../../base/model/index.ts';
-import { canonicalTableName } from '../../base/model/index.ts';
 import type { SnapshotDescription } from '../../base/model/index.ts';
 import type { Decoded, Encodable } from '../../protocol/hbase/admin/schema.ts';
 import type { ClusterFiles } from '../access/cluster_files.ts';

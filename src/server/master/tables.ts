@@ -3,16 +3,14 @@ import {
   DoNotRetryIOException,
   IllegalArgumentException,
   NoSuchColumnFamilyException,
-  checkHasFamily,
-  coprocessorsOf,
-} from '../../base/model/index.ts';
-import type { FamilySchema, TableSchema } from '../../base/model/index.ts';
-import {
   TableNotDisabledException,
   alterSchema,
+  checkHasFamily,
+  coprocessorsOf,
   parseTableName,
   withModifiedFamily,
 } from '../../base/model/index.ts';
+import type { FamilySchema, TableSchema } from '../../base/model/index.ts';
 import {
   changeOf,
   familyChangeOf,

@@ -9,10 +9,17 @@ import {
   AUTH_SIMPLE,
   CALL_ID_NONE,
   MAGIC,
+  PREAMBLE_REGISTRY,
+  PREAMBLE_SECURITY,
+  PREAMBLE_SIZE,
+  ProtoWriter,
+  RPC_VERSION,
+  cellCodecOf,
+  compressorOf,
+  exceptionFrame,
+  frameOf,
+  readConnectionHeader,
 } from '../../protocol/hbase/index.ts';
-import { PREAMBLE_REGISTRY, PREAMBLE_SECURITY, PREAMBLE_SIZE } from '../../protocol/hbase/index.ts';
-import { ProtoWriter, RPC_VERSION, cellCodecOf, compressorOf } from '../../protocol/hbase/index.ts';
-import { exceptionFrame, frameOf, readConnectionHeader } from '../../protocol/hbase/index.ts';
 import type { CellCodec, Compressor } from '../../protocol/hbase/index.ts';
 import { TLS_IS_OFF, isTlsHello } from '../net/tls.ts';
 import type { ConnectionContext } from './context.ts';

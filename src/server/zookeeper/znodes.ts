@@ -12,8 +12,8 @@
  */
 import { IllegalArgumentException, shown } from '../../base/model/index.ts';
 import { EXTENSION_VERSION } from '../../protocol/cellar/index.ts';
-import { EXTENSION_FIELD } from '../../protocol/hbase/index.ts';
 import {
+  EXTENSION_FIELD,
   MessageWriter,
   encodeNamespace,
   encodeServerName,

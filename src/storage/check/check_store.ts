@@ -1,14 +1,34 @@
 /** The whole check of a store, closed or running: manifest, regions, store files and log. */
-import { CorruptionException, type Env, FileNotFoundException } from '../../io/index.ts';
-import { type Hole, IoException, isUnreadable, readingAround } from '../../io/index.ts';
-import { DataLayout, logBoundsOf, type ManifestReader, readManifest } from '../manifest/index.ts';
-import { baseName, FolderClaim, type ManifestState, storeFilePaths } from '../manifest/index.ts';
+import {
+  CorruptionException,
+  FileNotFoundException,
+  IoException,
+  isUnreadable,
+  readingAround,
+  type Env,
+  type Hole,
+} from '../../io/index.ts';
+import {
+  DataLayout,
+  FolderClaim,
+  baseName,
+  logBoundsOf,
+  readManifest,
+  storeFilePaths,
+  type ManifestReader,
+  type ManifestState,
+} from '../manifest/index.ts';
 import { recoverLog, segmentPath, type SegmentVerdict, verifyLog } from '../wal/index.ts';
 import { checkFiles, holeError } from './file_check.ts';
 import { checkArchive, checkCells, recoverOptionsOf } from './log_check.ts';
 import { liveRegions, liveTables, regionFault } from './region_check.ts';
-import { type CheckWork, type CheckedPart, type CheckReport } from './report.ts';
-import { type Finding, REPAIR_REMEDY } from './report.ts';
+import {
+  REPAIR_REMEDY,
+  type CheckReport,
+  type CheckWork,
+  type CheckedPart,
+  type Finding,
+} from './report.ts';
 import { returnedFiles } from './returned_files.ts';
 
 /** So often the manifest of a running store is read before an error counts as damage. */

@@ -1,7 +1,12 @@
 /** Checks the log of a closed store by a recovery that writes nothing, and the log's archive. */
 import { CorruptionException, type Env } from '../../io/index.ts';
-import { type DataLayout, logBoundsOf, type ManifestReader, ONLY } from '../manifest/index.ts';
-import { droppedIdKey } from '../manifest/index.ts';
+import {
+  ONLY,
+  droppedIdKey,
+  logBoundsOf,
+  type DataLayout,
+  type ManifestReader,
+} from '../manifest/index.ts';
 import {
   type LogRecord,
   type RecoverOptions,

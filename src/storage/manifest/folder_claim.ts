@@ -12,9 +12,15 @@
  * open, so that of a copy falls behind. A new count is written to the manifest first, so after a
  * crash the owner's count is never below the claim's.
  */
-import { DiskFullException, FolderLockedException, IoException } from '../../io/index.ts';
+import {
+  DiskFullException,
+  FolderLockedException,
+  IoException,
+  ReadOnlyException,
+  keepOwnerOfFile,
+  replaceFile,
+} from '../../io/index.ts';
 import type { FileSystem, FolderLock } from '../../io/index.ts';
-import { ReadOnlyException, keepOwnerOfFile, replaceFile } from '../../io/index.ts';
 import { type DataLayout, OWNER_FOLDER } from './layout.ts';
 import { type Edit, type ManifestReader, put } from './state.ts';
 

@@ -7,10 +7,22 @@
  * rewrite read, by their rows and write numbers. It also holds every input by which the rewrite's
  * `CompactionMatcher` decided.
  */
-import { KeptKey, NEWEST, compareBytes, compareRanges } from '../../base/cell/index.ts';
-import { greater, highOf, isLess, joinHalves, lesser, lowOf } from '../../base/cell/index.ts';
+import {
+  KeptKey,
+  NEWEST,
+  TIMESTAMP_SIZE,
+  TYPE_PUT,
+  compareBytes,
+  compareRanges,
+  greater,
+  highOf,
+  isLess,
+  joinHalves,
+  lesser,
+  lowOf,
+  u32,
+} from '../../base/cell/index.ts';
 import type { CellView } from '../../base/cell/index.ts';
-import { TIMESTAMP_SIZE, TYPE_PUT, u32 } from '../../base/cell/index.ts';
 import { CellCopy } from './drop_tag.ts';
 import type { RowRange } from '../hfile/index.ts';
 import type { Memstore } from './memstore/index.ts';

@@ -5,8 +5,11 @@ import { parseClusterUrl } from '../../client/index.ts';
 import { buildUnready } from '../../records/index.ts';
 import { isError } from '../../io/index.ts';
 import type { PortableConnection } from '../../base/model/index.ts';
-import { TableNotEnabledException, TableNotFoundException } from '../../base/model/index.ts';
-import { canonicalTableName } from '../../base/model/index.ts';
+import {
+  TableNotEnabledException,
+  TableNotFoundException,
+  canonicalTableName,
+} from '../../base/model/index.ts';
 import { withCluster } from './cluster_link.ts';
 import type { ClusterOptions } from './cluster_link.ts';
 import { awaitRowTimes, awaitTransactions, freeze, thaw, writableTables } from './cutover.ts';

@@ -13,8 +13,15 @@ import { SnapshotTooOld } from '../../base/model/index.ts';
 import type { Result, TableSchema } from '../../base/model/index.ts';
 import { optionalCodecsOf, tryCodec } from './codec_probe.ts';
 import { forCleanup } from './cluster_link.ts';
-import { ROWS_PER_GET, cellsIn, firstDifference, isRedundant } from './compare.ts';
-import { among, readAsOf, rowsOf } from './compare.ts';
+import {
+  ROWS_PER_GET,
+  among,
+  cellsIn,
+  firstDifference,
+  isRedundant,
+  readAsOf,
+  rowsOf,
+} from './compare.ts';
 import { EVERY_VERSION } from './copy.ts';
 import { MigrationException } from './errors.ts';
 import { checkCluster, sampleRegions } from './identity.ts';

@@ -1,9 +1,22 @@
 /** Computes a table's attribute after a change of its types, indexes or families. */
 import { toStringBinary } from '../../cell/string_binary.ts';
-import { DATE_VERSION, EXPIRY_VERSION, INDEX_VERSION, MEMBERS_BY_NAME } from './attribute.ts';
-import { TYPES_ATTRIBUTE, familyOfName, hasLaterTypes, isJsonObject } from './attribute.ts';
-import { isNameOf, mapsOfFamily, mergeEntries, parseTypes } from './attribute.ts';
-import { readIndexMember, readSavedTypes, shownTypeOf } from './attribute.ts';
+import {
+  DATE_VERSION,
+  EXPIRY_VERSION,
+  INDEX_VERSION,
+  MEMBERS_BY_NAME,
+  TYPES_ATTRIBUTE,
+  familyOfName,
+  hasLaterTypes,
+  isJsonObject,
+  isNameOf,
+  mapsOfFamily,
+  mergeEntries,
+  parseTypes,
+  readIndexMember,
+  readSavedTypes,
+  shownTypeOf,
+} from './attribute.ts';
 import type {
   RecordTypes,
   SavedExpiry,

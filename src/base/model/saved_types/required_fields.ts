@@ -14,8 +14,15 @@
  * only while its field is in `required` or has a number in `lapsed`. Without the member, a required
  * field that has not lapsed was always required.
  */
-import { TYPES_ATTRIBUTE, familyOfName, mergeEntries } from './attribute.ts';
-import { parseTypes, readSavedTypes, type StoredTypes, type TypesHolder } from './attribute.ts';
+import {
+  TYPES_ATTRIBUTE,
+  familyOfName,
+  mergeEntries,
+  parseTypes,
+  readSavedTypes,
+  type StoredTypes,
+  type TypesHolder,
+} from './attribute.ts';
 
 /** Whether a declaration requires each of its fields. */
 type Declared = ReadonlyMap<string, boolean>;

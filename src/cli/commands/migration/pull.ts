@@ -9,8 +9,13 @@ import type {
 } from '../../../tools/migration/index.ts';
 import { UsageError } from '../../runtime/context.ts';
 import type { CliContext } from '../../runtime/context.ts';
-import { PEERS_HELP, addMigrationOptions, clusterOptionsOf } from './options.ts';
-import { copyOptionsOf, storeFlagsOf } from './options.ts';
+import {
+  PEERS_HELP,
+  addMigrationOptions,
+  clusterOptionsOf,
+  copyOptionsOf,
+  storeFlagsOf,
+} from './options.ts';
 import type { MigrationFlags } from './options.ts';
 import { RANGE, rangeOf, type RangeFlags } from './pull_range.ts';
 import type { Printer } from '../../runtime/output.ts';

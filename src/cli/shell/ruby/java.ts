@@ -1,7 +1,12 @@
 /** The Java that scripts for HBase's shell call: `Bytes`, a few constants, and filter classes. */
 import { fromStringBinary, toStringBinary } from '../../../base/cell/index.ts';
-import { IllegalArgumentException, NUMBER_SIZES } from '../../../base/model/index.ts';
-import { decodeNumber, encodeValue, isNumberType } from '../../../base/model/index.ts';
+import {
+  IllegalArgumentException,
+  NUMBER_SIZES,
+  decodeNumber,
+  encodeValue,
+  isNumberType,
+} from '../../../base/model/index.ts';
 import { NameError } from './errors.ts';
 import {
   FilterPart,

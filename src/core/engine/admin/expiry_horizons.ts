@@ -7,8 +7,13 @@
  * covers older files that a restore brings back. It stays until a write needs an older timestamp.
  */
 import { joinHalves } from '../../../base/cell/index.ts';
-import { familyOfName, familySettings, readIndexes } from '../../../base/model/index.ts';
-import { readSavedTypes, withHorizon } from '../../../base/model/index.ts';
+import {
+  familyOfName,
+  familySettings,
+  readIndexes,
+  readSavedTypes,
+  withHorizon,
+} from '../../../base/model/index.ts';
 import type { TableSchema } from '../../../base/model/index.ts';
 import type { StoreFile } from '../../../storage/region/index.ts';
 import type { Control } from '../../../storage/wal/index.ts';

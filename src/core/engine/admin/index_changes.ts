@@ -1,6 +1,12 @@
 /** Refuses the changes of a table descriptor that would make one of its indexes wrong. */
-import { DoNotRetryIOException, familyOfName, familySettings } from '../../../base/model/index.ts';
-import { indexStateOf, isSameDefinition, readIndexes } from '../../../base/model/index.ts';
+import {
+  DoNotRetryIOException,
+  familyOfName,
+  familySettings,
+  indexStateOf,
+  isSameDefinition,
+  readIndexes,
+} from '../../../base/model/index.ts';
 import type { FamilySettings, SavedIndex, TableSchema } from '../../../base/model/index.ts';
 
 /**

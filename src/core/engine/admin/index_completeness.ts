@@ -2,8 +2,14 @@
  * Decides which indexes of a new descriptor are marked complete, whatever the client has sent. An
  * index of several fields is complete if it also has entries for records that lack some of them.
  */
-import { TTL_FOREVER, completenessOf, familyOfName } from '../../../base/model/index.ts';
-import { familySettings, readIndexes, withCompleteness } from '../../../base/model/index.ts';
+import {
+  TTL_FOREVER,
+  completenessOf,
+  familyOfName,
+  familySettings,
+  readIndexes,
+  withCompleteness,
+} from '../../../base/model/index.ts';
 import type { SavedIndex, TableSchema } from '../../../base/model/index.ts';
 
 /**

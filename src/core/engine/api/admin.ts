@@ -9,18 +9,18 @@ import {
   toRow,
 } from '../../../base/model/index.ts';
 import { createWith } from '../../../base/model/conveniences.ts';
-import type { CreateTableOptions } from '../../../base/model/index.ts';
 import type {
   Admin,
   BulkLoadResult,
   Bytes,
+  CreateTableOptions,
   DropOptions,
   FamilySpec,
+  MaintainOptions,
+  MaintainResult,
   NormalizeResult,
   RegionSwitch,
   SnapshotDescription,
-  MaintainOptions,
-  MaintainResult,
   TableDescription,
   TableSnapshotOptions,
   TableSpec,

@@ -2,11 +2,23 @@
  * Appends the edits that packed rows have in one family to its store files. It drops surplus versions
  * and deleted cells as a flush does, or they could return once the cells above them expire.
  */
-import { NEWEST, TIMESTAMP_SIZE, TYPE_PUT } from '../../../base/cell/index.ts';
-import { LATER_HEADER_SIZE, SortedEdit, compareKeyValues } from '../../../base/cell/index.ts';
-import { compareRanges, copyRange, expandCell, expandedLength } from '../../../base/cell/index.ts';
-import { laterCellEnd, laterCellsAt, wordsOf } from '../../../base/cell/index.ts';
-import { qualifierAtOf, timestampAt } from '../../../base/cell/index.ts';
+import {
+  LATER_HEADER_SIZE,
+  NEWEST,
+  SortedEdit,
+  TIMESTAMP_SIZE,
+  TYPE_PUT,
+  compareKeyValues,
+  compareRanges,
+  copyRange,
+  expandCell,
+  expandedLength,
+  laterCellEnd,
+  laterCellsAt,
+  qualifierAtOf,
+  timestampAt,
+  wordsOf,
+} from '../../../base/cell/index.ts';
 import type { FamilySettings } from '../../../base/model/index.ts';
 import type { HFileWriter } from '../../../storage/hfile/index.ts';
 import { CompactionMatcher, PackedCell } from '../../../storage/region/index.ts';

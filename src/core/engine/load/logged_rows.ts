@@ -13,8 +13,15 @@ import type { TableState } from '../state/table_state.ts';
 import { seeTable } from '../write/locked_commit.ts';
 import { GROUP_BYTES } from '../write/put_group.ts';
 import { lacksSpace, withKept } from './kept_rows.ts';
-import { EDIT_HEADER_SIZE, ROW_HEADER_SIZE, editCells, editEnd, editFamily } from './packed_row.ts';
-import { keyOf, type PackedRow } from './packed_row.ts';
+import {
+  EDIT_HEADER_SIZE,
+  ROW_HEADER_SIZE,
+  editCells,
+  editEnd,
+  editFamily,
+  keyOf,
+  type PackedRow,
+} from './packed_row.ts';
 import type { Piece } from './row_merge.ts';
 
 /** Returns whether the memstores take each commit, if no record and its entries exceed this size. */

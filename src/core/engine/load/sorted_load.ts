@@ -11,8 +11,15 @@ import type { RegionServer } from '../region_server.ts';
 import { noteLoadFile, removeLoadFiles } from '../state/load_files.ts';
 import type { TableState } from '../state/table_state.ts';
 import { EditAppender } from './edit_appender.ts';
-import { PACKED_KEY_AT, ROW_HEADER_SIZE, editEnd, editFamily, keyLengthAt } from './packed_row.ts';
-import { keyOf, type PackedRow } from './packed_row.ts';
+import {
+  PACKED_KEY_AT,
+  ROW_HEADER_SIZE,
+  editEnd,
+  editFamily,
+  keyLengthAt,
+  keyOf,
+  type PackedRow,
+} from './packed_row.ts';
 import type { RowMerge } from './row_merge.ts';
 
 /** The size of a write and its sync. No WAL sync waits behind it, so it may exceed a flush's. */

@@ -19,8 +19,15 @@ import type { FilePlace } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
 import { ChoreLog } from './chore_log.ts';
 import { describeDisk } from './disk_use.ts';
-import { DAY_MS, FOR_LONG_RUN, OVERDUE_MS } from './plan.ts';
-import { describeSpace, isCompaction, keyOf, planMaintenance } from './plan.ts';
+import {
+  DAY_MS,
+  FOR_LONG_RUN,
+  OVERDUE_MS,
+  describeSpace,
+  isCompaction,
+  keyOf,
+  planMaintenance,
+} from './plan.ts';
 import type { MaintenancePlan, PassContext } from './plan.ts';
 import { surveyStore } from './survey.ts';
 import type { Survey, SurveySources } from './survey.ts';

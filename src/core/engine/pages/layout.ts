@@ -1,7 +1,12 @@
 /** Decides which stores can have pages, and which columns those have. */
 import { compareBytes, unescapedBytes } from '../../../base/cell/index.ts';
-import { familyOfName, normalizeScan, readSavedTypes } from '../../../base/model/index.ts';
-import { shownTypeOf, sizeOfType } from '../../../base/model/index.ts';
+import {
+  familyOfName,
+  normalizeScan,
+  readSavedTypes,
+  shownTypeOf,
+  sizeOfType,
+} from '../../../base/model/index.ts';
 import type { ScanSpec, TableSchema } from '../../../base/model/index.ts';
 import { PageLayout } from '../../../base/model/page_row.ts';
 import type { Store } from '../../../storage/region/index.ts';

@@ -10,8 +10,14 @@
  */
 import type { Clock, Env } from '../../../io/index.ts';
 import type { Manifest } from '../../../storage/manifest/index.ts';
-import { JUMP_MS_MIN, SEEN_WAIT_MS, STEADY_MS } from '../../../storage/tso/index.ts';
-import { confirmSeen, isConfirmed, physicalMsOf } from '../../../storage/tso/index.ts';
+import {
+  JUMP_MS_MIN,
+  SEEN_WAIT_MS,
+  STEADY_MS,
+  confirmSeen,
+  isConfirmed,
+  physicalMsOf,
+} from '../../../storage/tso/index.ts';
 import type { Oracle } from '../../../storage/tso/index.ts';
 import type { Logger } from '../logger.ts';
 import type { ReadPoint } from './read_point.ts';

@@ -8,8 +8,14 @@
  *
  * Work that has thrown is sent without its mutations, to learn whether its reads were current.
  */
-import { needsNewestVersion, FSYNC_WAL, LABEL_BYTES_MAX } from '../../../base/mutation/index.ts';
-import { PackedReader, PackedWriter, malformedPacked } from '../../../base/mutation/index.ts';
+import {
+  FSYNC_WAL,
+  LABEL_BYTES_MAX,
+  PackedReader,
+  PackedWriter,
+  malformedPacked,
+  needsNewestVersion,
+} from '../../../base/mutation/index.ts';
 import type { CallerMutation } from '../../../base/mutation/index.ts';
 import { toRow } from '../../../base/model/index.ts';
 import type { HiddenPut } from '../../../base/model/index.ts';

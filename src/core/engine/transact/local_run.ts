@@ -6,9 +6,12 @@
  * outcome is discarded. The usual cause is time: only the holder knows the timestamp of a new cell.
  */
 import { OperationList } from '../../../base/calls/index.ts';
-import type { HolderPort } from '../../../base/calls/index.ts';
-import type { TransactRequest } from '../../../base/calls/index.ts';
-import type { TransactionBackend, WorkOutcome } from '../../../base/calls/index.ts';
+import type {
+  HolderPort,
+  TransactRequest,
+  TransactionBackend,
+  WorkOutcome,
+} from '../../../base/calls/index.ts';
 import type { PackedWriter, RegionBounds } from '../../../base/mutation/index.ts';
 import type { Secondary } from '../open/secondary.ts';
 import type { TableState } from '../state/table_state.ts';

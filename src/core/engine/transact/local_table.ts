@@ -3,10 +3,14 @@
  * and voids the run if they may depend on a timestamp that only the holder knows.
  */
 import { LATEST_HIGH, timestampAt, u32 } from '../../../base/cell/index.ts';
-import type { OperationList } from '../../../base/calls/index.ts';
-import type { GroupSnapshot, HolderPort, StandInRead } from '../../../base/calls/index.ts';
-import type { RecordTest } from '../../../base/calls/index.ts';
-import type { TransactionBackend } from '../../../base/calls/index.ts';
+import type {
+  GroupSnapshot,
+  HolderPort,
+  OperationList,
+  RecordTest,
+  StandInRead,
+  TransactionBackend,
+} from '../../../base/calls/index.ts';
 import type { ReadSpec, Result, ScanSpec } from '../../../base/model/index.ts';
 import { markerScan } from '../../../base/mutation/index.ts';
 import type { CallerMutation, RegionBounds, Replacement } from '../../../base/mutation/index.ts';

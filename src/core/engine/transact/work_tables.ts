@@ -1,7 +1,11 @@
 /** Gives a transaction's work its `tx`, in the holder of a store and on a secondary alike. */
 import { TransactionTable } from '../../../base/calls/index.ts';
-import type { OperationList, PrefixScope } from '../../../base/calls/index.ts';
-import type { TransactRequest, TransactionBackend } from '../../../base/calls/index.ts';
+import type {
+  OperationList,
+  PrefixScope,
+  TransactRequest,
+  TransactionBackend,
+} from '../../../base/calls/index.ts';
 import { tenantLengthOf } from '../../../base/model/descriptors/split_policy.ts';
 import type { TransactTable } from '../../../base/model/index.ts';
 import type { RegionBounds } from '../../../base/mutation/index.ts';

@@ -1,6 +1,11 @@
 /** Encodes the cells that add and delete the entries of an index. */
-import { NO_BYTES, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../../base/cell/index.ts';
-import { TYPE_PUT, equalBytes } from '../../../base/cell/index.ts';
+import {
+  NO_BYTES,
+  TYPE_DELETE_COLUMN,
+  TYPE_DELETE_FAMILY,
+  TYPE_PUT,
+  equalBytes,
+} from '../../../base/cell/index.ts';
 import { spareStates } from '../../../base/model/index.ts';
 import type { MutationBuffer } from '../../../storage/region/index.ts';
 import type { MaintainedIndex } from '../state/table_indexes.ts';

@@ -8,15 +8,22 @@
  * 1. A cell without a timestamp is written later than all cells that have one.
  * 2. No older value stays beneath one that expires or is deleted.
  */
-import { BEFORE_LOW, LATEST_HIGH, LATEST_LOW } from '../../../base/cell/index.ts';
-import { TYPE_PUT } from '../../../base/cell/index.ts';
 import {
+  BEFORE_LOW,
+  LATEST_HIGH,
+  LATEST_LOW,
+  ROW_AT,
+  TIMESTAMP_FROM_KEY_END,
   TYPE_DELETE,
   TYPE_DELETE_COLUMN,
   TYPE_DELETE_FAMILY_VERSION,
+  TYPE_PUT,
+  compareRanges,
+  laterCellsAt,
+  rowLengthAt,
+  timestampAt,
+  u32,
 } from '../../../base/cell/index.ts';
-import { ROW_AT, TIMESTAMP_FROM_KEY_END, compareRanges, u32 } from '../../../base/cell/index.ts';
-import { laterCellsAt, rowLengthAt, timestampAt } from '../../../base/cell/index.ts';
 import { PACKED_CELL_HEADER } from '../../../base/model/index.ts';
 import type { IndexEntries, Lifetime, Result } from '../../../base/model/index.ts';
 import { ttlOfTags } from '../../../base/mutation/index.ts';

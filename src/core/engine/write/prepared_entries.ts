@@ -9,8 +9,14 @@
  * If it deletes a later column and leaves another alone, the record is *late*: the commit adds its
  * entry, under the lock of its row.
  */
-import { BEFORE_LOW, LATEST_HIGH, TYPE_PUT, u32 } from '../../../base/cell/index.ts';
-import { TIMESTAMP_SIZE, compareRanges } from '../../../base/cell/index.ts';
+import {
+  BEFORE_LOW,
+  LATEST_HIGH,
+  TIMESTAMP_SIZE,
+  TYPE_PUT,
+  compareRanges,
+  u32,
+} from '../../../base/cell/index.ts';
 import type { CellView } from '../../../base/cell/index.ts';
 import { AHEAD_MS_MAX } from '../../../base/model/times.ts';
 import { ttlOfTags } from '../../../base/mutation/index.ts';
@@ -23,8 +29,14 @@ import { isOfFamily } from '../state/table_indexes.ts';
 import type { MaintainedIndex, TableIndexes } from '../state/table_indexes.ts';
 import type { TableState } from '../state/table_state.ts';
 import { EntryCells, includesRow, storedEntriesOf } from './entry_cells.ts';
-import { AT_COMMIT, BEFORE_COMMIT, addErasure } from './index_values.ts';
-import { aheadOfClock, storedVersion, valuesOf } from './index_values.ts';
+import {
+  AT_COMMIT,
+  BEFORE_COMMIT,
+  addErasure,
+  aheadOfClock,
+  storedVersion,
+  valuesOf,
+} from './index_values.ts';
 import type { Version, Versions } from './index_values.ts';
 import { checkHidden } from './stored_markers.ts';
 

@@ -2,8 +2,15 @@
 import { NO_BYTES } from '../../../base/cell/index.ts';
 import { ALL_TIME, normalizeRead } from '../../../base/model/index.ts';
 import type { Cell, Column, ReadSpec, Result } from '../../../base/model/index.ts';
-import { cellKeysOf, hasTtl, markerScan, selects } from '../../../base/mutation/index.ts';
-import { joinPlans, mayExpireFirst, planReplace } from '../../../base/mutation/index.ts';
+import {
+  cellKeysOf,
+  hasTtl,
+  joinPlans,
+  markerScan,
+  mayExpireFirst,
+  planReplace,
+  selects,
+} from '../../../base/mutation/index.ts';
 import type { ReplacePlan, Replacement, RowSurvey } from '../../../base/mutation/index.ts';
 import type { ReadMoment } from '../../../storage/region/index.ts';
 import { ROW_LEAD_MS_MAX } from '../commit/row_times.ts';

@@ -3,8 +3,12 @@
  * marker hides it. A row is read only if it may have a marker that is at least as new.
  */
 import { joinHalves, mapKeyOf, rowIn } from '../../../base/cell/index.ts';
-import { ALL_TIME, IllegalArgumentException } from '../../../base/model/index.ts';
-import { TTL_FOREVER, TYPE_NAMES } from '../../../base/model/index.ts';
+import {
+  ALL_TIME,
+  IllegalArgumentException,
+  TTL_FOREVER,
+  TYPE_NAMES,
+} from '../../../base/model/index.ts';
 import { shownRecord } from '../../../base/model/shown_keys.ts';
 import { HAS_EXPIRED } from '../../../base/mutation/index.ts';
 import type { MutationBuffer, Region } from '../../../storage/region/index.ts';

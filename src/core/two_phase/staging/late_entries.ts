@@ -9,8 +9,13 @@
  */
 import { MutationBuffer } from '../../../storage/region/index.ts';
 import { PreparedEntries, addLateEntries, drive } from '../../engine/index.ts';
-import type { CommitPart, LateRecord, LockedRow } from '../../engine/index.ts';
-import type { TableState, TransactionHost } from '../../engine/index.ts';
+import type {
+  CommitPart,
+  LateRecord,
+  LockedRow,
+  TableState,
+  TransactionHost,
+} from '../../engine/index.ts';
 import type { FileRecord } from '../../../storage/manifest/index.ts';
 import { forEachRow } from './loaded_indexes.ts';
 

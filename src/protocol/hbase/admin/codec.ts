@@ -8,8 +8,16 @@ import { MalformedMessageException } from '../errors.ts';
 import { ProtoReader, WIRE_BYTES, WIRE_VARINT } from '../proto_reader.ts';
 import { FIELDS_MAX, MessageWriter, malformed, viewOfField } from './fields.ts';
 import { MESSAGES, METHODS } from './schema.ts';
-import type { AdminMethod, AdminRequest, AdminResponse } from './schema.ts';
-import type { Decoded, Encodable, MessageName, RequestName, ResponseName } from './schema.ts';
+import type {
+  AdminMethod,
+  AdminRequest,
+  AdminResponse,
+  Decoded,
+  Encodable,
+  MessageName,
+  RequestName,
+  ResponseName,
+} from './schema.ts';
 
 const WIRE_GROUP_START = 3;
 const WIRE_GROUP_END = 4;

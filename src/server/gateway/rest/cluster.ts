@@ -7,8 +7,13 @@ import { isApacheHBase, readLoad } from './cluster_load.ts';
 import type { RestDependencies } from './dependencies.ts';
 import { NO_CACHE, RestError } from './exchange.ts';
 import type { RestResponse } from './exchange.ts';
-import { CLUSTER_STATUS, CLUSTER_VERSION, REGION_COUNTERS } from './formats/messages.ts';
-import { TABLE_INFO, VERSION } from './formats/messages.ts';
+import {
+  CLUSTER_STATUS,
+  CLUSTER_VERSION,
+  REGION_COUNTERS,
+  TABLE_INFO,
+  VERSION,
+} from './formats/messages.ts';
 import type { ClusterLoad, RegionCounters, RestRegion } from './formats/messages.ts';
 import { bufferOf } from './formats/scalars.ts';
 

@@ -7,8 +7,14 @@ import { getClusterVersion, getRegions, getStatus, getVersion } from './cluster.
 import type { RestDependencies } from './dependencies.ts';
 import { RestError, errorResponse } from './exchange.ts';
 import type { RestRequest, RestResponse } from './exchange.ts';
-import { alterNamespace, createNamespace, dropNamespace, getNamespace } from './namespaces.ts';
-import { listNamespaces, namespaceTables } from './namespaces.ts';
+import {
+  alterNamespace,
+  createNamespace,
+  dropNamespace,
+  getNamespace,
+  listNamespaces,
+  namespaceTables,
+} from './namespaces.ts';
 import { MULTIGET_ROWS, getMany, getRows, scanStateless } from './reads.ts';
 import { Scanners } from './scanners.ts';
 import { dropTable, getSchema, listTables, putSchema, tableExists } from './tables.ts';

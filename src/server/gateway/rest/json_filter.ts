@@ -5,8 +5,15 @@ import { IllegalArgumentException, isCompareOperator } from '../../../base/model
 import type { CompareOperator, ComparatorSpec, FilterSpec } from '../../../base/model/index.ts';
 import { parseJson, parseObject } from './formats/json.ts';
 import type { Members } from './formats/messages.ts';
-import { mustBe, parseBase64, parseBoolean, parseDouble } from './formats/scalars.ts';
-import { parseInteger, parseLong, parseText } from './formats/scalars.ts';
+import {
+  mustBe,
+  parseBase64,
+  parseBoolean,
+  parseDouble,
+  parseInteger,
+  parseLong,
+  parseText,
+} from './formats/scalars.ts';
 
 const DEPTH_MAX = 100;
 

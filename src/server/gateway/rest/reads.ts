@@ -8,8 +8,14 @@ import { RestError, codeOf, textResponse } from './exchange.ts';
 import type { RestResponse } from './exchange.ts';
 import type { RestRow } from './formats/messages.ts';
 import { parseBoolean, parseInteger, parseLong } from './formats/scalars.ts';
-import { filterOption, historyOptions, parseRowSpec, readOptions } from './row_spec.ts';
-import { rowRange, selectColumns } from './row_spec.ts';
+import {
+  filterOption,
+  historyOptions,
+  parseRowSpec,
+  readOptions,
+  rowRange,
+  selectColumns,
+} from './row_spec.ts';
 import { FETCH_BYTES, FETCH_ROWS, cellsWithin, respondWithRows, toRestRow } from './row_stream.ts';
 import { ALL_OUTCOMES } from '../../../base/model/conveniences.ts';
 

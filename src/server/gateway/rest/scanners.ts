@@ -15,8 +15,14 @@ import { bufferOf, parseInteger } from './formats/scalars.ts';
 import { parseJsonFilter } from './json_filter.ts';
 import { inclusiveOptions } from './reads.ts';
 import { historyOptions, rowRange, selectColumns } from './row_spec.ts';
-import { FETCH_BYTES, FETCH_ROWS, cellsWithin, columnOf } from './row_stream.ts';
-import { respondWithRows, toRestRow } from './row_stream.ts';
+import {
+  FETCH_BYTES,
+  FETCH_ROWS,
+  cellsWithin,
+  columnOf,
+  respondWithRows,
+  toRestRow,
+} from './row_stream.ts';
 
 const NO_CONTENT: RestResponse = { status: 204 };
 

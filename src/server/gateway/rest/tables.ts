@@ -5,9 +5,11 @@ import {
   familyChangeOf,
   omittedEntryFamilies,
 } from '../../../base/model/descriptors/changes.ts';
-import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES, findAttribute } from '../../../base/model/index.ts';
 import {
   BY_SERVER,
+  FAMILY_ATTRIBUTES,
+  TABLE_ATTRIBUTES,
+  findAttribute,
   isOnHBase,
   parseFamily,
   parseTable,

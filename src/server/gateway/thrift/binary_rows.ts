@@ -7,8 +7,14 @@
  *
  * A field starts with a u8 type and a u16 id. All integers are big-endian.
  */
-import { NO_WORDS, TIMESTAMP_FROM_KEY_END, WORD_COPY_MAX } from '../../../base/cell/index.ts';
-import { copyBytes, copyWords, wordsOf } from '../../../base/cell/index.ts';
+import {
+  NO_WORDS,
+  TIMESTAMP_FROM_KEY_END,
+  WORD_COPY_MAX,
+  copyBytes,
+  copyWords,
+  wordsOf,
+} from '../../../base/cell/index.ts';
 import type { Result } from '../../../base/model/index.ts';
 import { COLON, Cells } from './cells.ts';
 import { T_I64, T_MAP, T_STOP, T_STRING, T_STRUCT } from './protocols.ts';

@@ -1,5 +1,12 @@
-import { KEY_AT, ROW_AT, TIMESTAMP_FROM_KEY_END } from '../../../base/cell/index.ts';
-import { keyLengthAt, rowLengthAt, u32, valueLengthAt } from '../../../base/cell/index.ts';
+import {
+  KEY_AT,
+  ROW_AT,
+  TIMESTAMP_FROM_KEY_END,
+  keyLengthAt,
+  rowLengthAt,
+  u32,
+  valueLengthAt,
+} from '../../../base/cell/index.ts';
 import { PACKED_CELL_HEADER } from '../../../base/model/index.ts';
 
 /** Separates family and qualifier in Thrift 1. */

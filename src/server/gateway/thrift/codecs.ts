@@ -2,8 +2,18 @@
 import { highOf, lowOf } from '../../../base/cell/index.ts';
 import { InvariantError } from '../../../io/index.ts';
 import { ApplicationError } from './errors.ts';
-import { T_BOOL, T_BYTE, T_I16, T_I32, T_I64, T_LIST, T_MAP } from './protocols.ts';
-import { T_STOP, T_STRING, T_STRUCT } from './protocols.ts';
+import {
+  T_BOOL,
+  T_BYTE,
+  T_I16,
+  T_I32,
+  T_I64,
+  T_LIST,
+  T_MAP,
+  T_STOP,
+  T_STRING,
+  T_STRUCT,
+} from './protocols.ts';
 import type { Reader, Writer } from './protocols.ts';
 
 /** Reads a value as `In` and writes one given as `Out`. `never` marks an unused direction. */

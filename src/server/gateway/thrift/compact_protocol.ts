@@ -8,10 +8,23 @@
  *     map       size · key type|value type, unless it is empty
  */
 import { ApplicationError } from './errors.ts';
-import { Reader, Writer } from './protocols.ts';
+import {
+  Reader,
+  T_BOOL,
+  T_BYTE,
+  T_DOUBLE,
+  T_I16,
+  T_I32,
+  T_I64,
+  T_LIST,
+  T_MAP,
+  T_SET,
+  T_STOP,
+  T_STRING,
+  T_STRUCT,
+  Writer,
+} from './protocols.ts';
 import { COMPACT_MARK } from '../../net/thrift_format.ts';
-import { T_BOOL, T_BYTE, T_DOUBLE, T_I16, T_I32, T_I64, T_LIST, T_MAP } from './protocols.ts';
-import { T_SET, T_STOP, T_STRING, T_STRUCT } from './protocols.ts';
 import type { FieldHeader, ListHeader, MapHeader, MessageHeader } from './protocols.ts';
 
 /** On the wire: the types by their compact ids, of which 1 is true and 2 is false. */

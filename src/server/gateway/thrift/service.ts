@@ -6,8 +6,13 @@ import { StoreException } from '../../../io/index.ts';
 import { shown } from '../../../base/model/index.ts';
 import { BOOL, I32, TEXT, field, struct } from './codecs.ts';
 import type { Codec } from './codecs.ts';
-import { ApplicationError, INTERNAL_ERROR, INVALID_MESSAGE_TYPE } from './errors.ts';
-import { UNKNOWN_METHOD, malformed } from './errors.ts';
+import {
+  ApplicationError,
+  INTERNAL_ERROR,
+  INVALID_MESSAGE_TYPE,
+  UNKNOWN_METHOD,
+  malformed,
+} from './errors.ts';
 import { IO_ERROR_ID } from './method.ts';
 import type { CallContext, Method, Methods } from './method.ts';
 import { Pace } from './pace.ts';

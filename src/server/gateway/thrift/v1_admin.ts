@@ -7,8 +7,20 @@ import {
   TableNotFoundException,
 } from '../../../base/model/index.ts';
 import type { FamilySchema, FamilySpec } from '../../../base/model/index.ts';
-import { BINARY, BOOL, BYTE, I32, I64, TEXT } from './codecs.ts';
-import { decoded, encoded, field, list, map, struct } from './codecs.ts';
+import {
+  BINARY,
+  BOOL,
+  BYTE,
+  I32,
+  I64,
+  TEXT,
+  decoded,
+  encoded,
+  field,
+  list,
+  map,
+  struct,
+} from './codecs.ts';
 import { locateRegions, locateRow, readClusterId } from './locations.ts';
 import type { Location } from './locations.ts';
 import { ILLEGAL_ARGUMENT, command, query } from './method.ts';

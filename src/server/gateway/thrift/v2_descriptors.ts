@@ -7,8 +7,9 @@ import {
   DEFAULT_NAMESPACE,
   FAMILY_ATTRIBUTES,
   canonicalTableName,
+  findAttribute,
+  parseTableName,
 } from '../../../base/model/index.ts';
-import { findAttribute, parseTableName } from '../../../base/model/index.ts';
 import type { FamilySchema, TableSchema } from '../../../base/model/index.ts';
 import { BOOL, I16, I32, TEXT, enumeration, field, list, map, optional, struct } from './codecs.ts';
 import type { Codec, Field } from './codecs.ts';

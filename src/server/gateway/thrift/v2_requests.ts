@@ -2,20 +2,42 @@
 import { LATEST, NO_BYTES } from '../../../base/cell/index.ts';
 import { parseFilter } from '../../../base/filter/index.ts';
 import { IllegalArgumentException, toRow, toTimestamp } from '../../../base/model/index.ts';
-import type { CellInput, Column, DeleteSpec, FilterSpec } from '../../../base/model/index.ts';
 import type {
+  CellInput,
+  Column,
+  DeleteSpec,
+  Durability,
+  FilterSpec,
   IncrementOptions,
   Mutation,
   ReadOptions,
   ScanOptions,
 } from '../../../base/model/index.ts';
-import type { Durability } from '../../../base/model/index.ts';
 import { ProtoReader, readFilter } from '../../../protocol/hbase/index.ts';
-import { BINARY, BOOL, I32, I64, TEXT } from './codecs.ts';
-import { decoded, enumeration, field, list, map, optional, struct } from './codecs.ts';
+import {
+  BINARY,
+  BOOL,
+  I32,
+  I64,
+  TEXT,
+  decoded,
+  enumeration,
+  field,
+  list,
+  map,
+  optional,
+  struct,
+} from './codecs.ts';
 import type { Codec, Decoded } from './codecs.ts';
-import { ATTRIBUTES, NO_ATTRIBUTES } from './operations.ts';
-import { finished, positive, selectColumns, selectRows, withoutReplaced } from './operations.ts';
+import {
+  ATTRIBUTES,
+  NO_ATTRIBUTES,
+  finished,
+  positive,
+  selectColumns,
+  selectRows,
+  withoutReplaced,
+} from './operations.ts';
 import type { Attributes, Draft } from './operations.ts';
 import { ATTRIBUTE_ENTRIES, AUTHORIZATION, CELL_VISIBILITY } from './protections.ts';
 

@@ -7,8 +7,13 @@
  */
 import { RecordCheck, encodeText, openToolTable } from '../../../records/index.ts';
 import { RecordNotFoundException, columnName, readSavedTypes } from '../../../base/model/index.ts';
-import type { CellInput, DeleteSpec, HiddenPut, Table } from '../../../base/model/index.ts';
-import type { SavedTypes } from '../../../base/model/index.ts';
+import type {
+  CellInput,
+  DeleteSpec,
+  HiddenPut,
+  SavedTypes,
+  Table,
+} from '../../../base/model/index.ts';
 import { byteTextOf, rowOf, selectionOf } from './byte_text.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { badRequest, bigintOf, flagOf, parseParameter, tableNameOf } from './request.ts';

@@ -4,8 +4,14 @@
  *     POST /api/tables/NAME/create    {"families":["f",{"name":"g","VERSIONS":3}],"splits":["m"]}
  *     POST /api/tables/NAME/types     {"types":{"f:n":"long","f:old":null}}
  */
-import { canonicalTableName, saveColumnTypes, toValueType } from '../../../base/model/index.ts';
-import { canonicalName, fixedTypeOf, readSavedTypes } from '../../../base/model/index.ts';
+import {
+  canonicalName,
+  canonicalTableName,
+  fixedTypeOf,
+  readSavedTypes,
+  saveColumnTypes,
+  toValueType,
+} from '../../../base/model/index.ts';
 import type { FamilySpec, ValueType } from '../../../base/model/index.ts';
 import { checkNewTable } from '../../master/master.ts';
 import { byteTextOf } from './byte_text.ts';

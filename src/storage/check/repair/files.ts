@@ -7,8 +7,16 @@ import { rowOfKey } from '../../../base/cell/index.ts';
 import { familyFileOptions, type HFileSummary, writeBlocks } from '../../hfile/index.ts';
 import type { HFileWriterOptions, Salvaged } from '../../hfile/index.ts';
 import { CorruptionException, IoException, parentOf } from '../../../io/index.ts';
-import { copySynced, floorSetting, isWholeFile, put, remove } from '../../manifest/index.ts';
-import { type FileRecord, type ManifestReader, putLostFile } from '../../manifest/index.ts';
+import {
+  copySynced,
+  floorSetting,
+  isWholeFile,
+  put,
+  putLostFile,
+  remove,
+  type FileRecord,
+  type ManifestReader,
+} from '../../manifest/index.ts';
 import { type FamilySchema, familySettings } from '../../../base/model/index.ts';
 import { type DamagedFile, verifyFile } from '../file_check.ts';
 import { clipToRecord, salvageFile } from '../lost_rows.ts';

@@ -1,16 +1,22 @@
 /** Plans the salvage of the log: every whole record stays, and each gap is a range of lost commits. */
 import { joinHalves } from '../../../base/cell/index.ts';
-import { CorruptionException, type Env, type Hole, linkOrCopy } from '../../../io/index.ts';
-import { parentOf } from '../../../io/index.ts';
+import {
+  CorruptionException,
+  linkOrCopy,
+  parentOf,
+  type Env,
+  type Hole,
+} from '../../../io/index.ts';
 import { baseName, copySynced, setAside } from '../../manifest/index.ts';
 import {
-  type LogRecord,
-  type RecoveredLog,
-  type RecoverOptions,
+  recoverLog,
+  segmentNumber,
   segmentNumbersIn,
   segmentPath,
+  type LogRecord,
+  type RecoverOptions,
+  type RecoveredLog,
 } from '../../wal/index.ts';
-import { recoverLog, segmentNumber } from '../../wal/index.ts';
 import { checkArchive, recoverOptionsOf } from '../log_check.ts';
 import { planRenames } from './misnamed.ts';
 import type { RepairPlan } from './plan.ts';

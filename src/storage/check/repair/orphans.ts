@@ -3,8 +3,14 @@
  * both lost records, these are all that is left of the lost flushes and tables, and are adopted.
  */
 import { parentOf } from '../../../io/index.ts';
-import { baseName, cloneMarks, LEDGER_FAMILIES, LEDGER_TABLE } from '../../manifest/index.ts';
-import { storeFilePaths, tableOfPath } from '../../manifest/index.ts';
+import {
+  LEDGER_FAMILIES,
+  LEDGER_TABLE,
+  baseName,
+  cloneMarks,
+  storeFilePaths,
+  tableOfPath,
+} from '../../manifest/index.ts';
 import { canonicalTableName, IllegalArgumentException } from '../../../base/model/index.ts';
 import type { LogRecord } from '../../wal/index.ts';
 import { isKnownGroup } from '../log_check.ts';

@@ -2,8 +2,14 @@
  * When a damaged manifest has lost the record of a table or family, later records may still refer
  * to it. A repair removes those records here.
  */
-import { droppedIdKey, flushedKey, isWholeFile, namedFiles } from '../../manifest/index.ts';
-import { remove, tableOfPath } from '../../manifest/index.ts';
+import {
+  droppedIdKey,
+  flushedKey,
+  isWholeFile,
+  namedFiles,
+  remove,
+  tableOfPath,
+} from '../../manifest/index.ts';
 import type { FileRecord, ManifestReader } from '../../manifest/index.ts';
 import { ownerOf } from './files.ts';
 import type { RepairPlan } from './plan.ts';

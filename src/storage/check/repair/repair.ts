@@ -11,19 +11,31 @@
 import {
   CorruptionException,
   FileNotFoundException,
-  type Hole,
+  isUnreadable,
   keepStoreOwner,
+  readingAround,
+  type Env,
+  type Hole,
 } from '../../../io/index.ts';
-import { type Env, isUnreadable, readingAround } from '../../../io/index.ts';
-import { acceptChangedRows, acceptLogLoss, copySynced, DataLayout } from '../../manifest/index.ts';
-import { floorSetting, FolderClaim, namedFiles, ONLY, put, remove } from '../../manifest/index.ts';
 import {
+  DataLayout,
+  FolderClaim,
+  LOG_FLUSHED,
+  ONLY,
+  acceptChangedRows,
+  acceptLogLoss,
+  copySynced,
   detachDisplacedHolder,
+  floorSetting,
+  namedFiles,
+  put,
+  remove,
   replaceManifest,
   salvageManifest,
   setAside,
+  type Edit,
+  type SalvagedManifest,
 } from '../../manifest/index.ts';
-import { type Edit, LOG_FLUSHED, type SalvagedManifest } from '../../manifest/index.ts';
 import { segmentNumbersIn, storeIdOfLog } from '../../wal/index.ts';
 import { requireManifest } from '../check_store.ts';
 import { checkFiles, type DamagedFile } from '../file_check.ts';

@@ -1,7 +1,14 @@
 /** Makes the records of tables, families and regions that the manifest has lost. */
 import { compareBytes, NO_BYTES } from '../../../base/cell/index.ts';
-import { encodedRegionName, flushedKey, put, remove } from '../../manifest/index.ts';
-import { type FileReference, type ManifestReader, splitTableName } from '../../manifest/index.ts';
+import {
+  encodedRegionName,
+  flushedKey,
+  put,
+  remove,
+  splitTableName,
+  type FileReference,
+  type ManifestReader,
+} from '../../manifest/index.ts';
 import type { FileRecord, RegionRecord, TableRecord } from '../../manifest/index.ts';
 import {
   isHiddenTable,

@@ -6,8 +6,14 @@
 import { setMaxListeners } from 'node:events';
 import type { RegionServer } from '../../../core/engine/index.ts';
 import { BucketException, closeQuietly, IoException, overriding } from '../../../io/index.ts';
-import type { Bucket, Env, FileHandle, FileSystem } from '../../../io/index.ts';
-import type { FolderLock, LockNote } from '../../../io/index.ts';
+import type {
+  Bucket,
+  Env,
+  FileHandle,
+  FileSystem,
+  FolderLock,
+  LockNote,
+} from '../../../io/index.ts';
 import { type FollowLinks, PinnedFolder } from '../../../storage/manifest/index.ts';
 import { withTempInStore } from '../../common/temp_folders.ts';
 import { BucketCache } from '../storage/bucket_cache.ts';

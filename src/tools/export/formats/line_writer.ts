@@ -5,8 +5,9 @@ import {
   copyWords,
   joinHalves,
   toStringBinary,
+  u32,
+  wordsOf,
 } from '../../../base/cell/index.ts';
-import { u32, wordsOf } from '../../../base/cell/index.ts';
 import type { CellView } from '../../../base/cell/index.ts';
 import { TYPE_NAMES } from '../../../base/model/result.ts';
 import { csvLine } from '../../../base/text/index.ts';

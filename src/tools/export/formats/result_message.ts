@@ -5,8 +5,15 @@
  *     Result: 1 cell (repeated)  2 associated_cell_count  3 exists  4 stale  5 partial
  *     Cell:   1 row  2 family  3 qualifier  4 timestamp  5 cell_type  6 value  7 tags
  */
-import { LATEST_HIGH, joinHalves, keyValueSize, writeKeyValue } from '../../../base/cell/index.ts';
-import { TIMESTAMP_SIZE, copyBytes, putU32 } from '../../../base/cell/index.ts';
+import {
+  LATEST_HIGH,
+  TIMESTAMP_SIZE,
+  copyBytes,
+  joinHalves,
+  keyValueSize,
+  putU32,
+  writeKeyValue,
+} from '../../../base/cell/index.ts';
 import type { KeyValueParts } from '../../../base/cell/index.ts';
 import { MalformedMessageException, ProtoReader, readCell } from '../../../protocol/hbase/index.ts';
 import { BlockBuilder, CELL_OVERHEAD } from './cell_block.ts';

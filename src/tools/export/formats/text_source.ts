@@ -6,8 +6,10 @@ import {
   announcedSeparator,
   detectDialect,
   isBlank,
+  readLines,
+  readRecords,
+  type TextRecord,
 } from '../../../base/text/index.ts';
-import { readLines, readRecords, type TextRecord } from '../../../base/text/index.ts';
 import { chunksOf } from '../../common/checked_file.ts';
 import { ExportFormatException } from '../../common/errors.ts';
 import { BlockBuilder, blockOf } from './cell_block.ts';

@@ -4,19 +4,19 @@
 import { OutcomeUnknownException } from '../../../client/index.ts';
 import { UnsupportedFormatException } from '../../../base/codec/index.ts';
 import {
+  NO_BYTES,
   TAG_TTL,
   TIMESTAMP_SIZE,
+  TYPE_DELETE,
+  TYPE_DELETE_COLUMN,
+  TYPE_DELETE_FAMILY,
+  TYPE_DELETE_FAMILY_VERSION,
+  TYPE_PUT,
+  compareRanges,
   toStringBinary,
   u16,
   u32,
   u64,
-} from '../../../base/cell/index.ts';
-import { TYPE_DELETE, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../../base/cell/index.ts';
-import {
-  NO_BYTES,
-  TYPE_DELETE_FAMILY_VERSION,
-  TYPE_PUT,
-  compareRanges,
 } from '../../../base/cell/index.ts';
 import type {
   CellInput,

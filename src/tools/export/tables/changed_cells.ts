@@ -3,8 +3,15 @@
  * replace, the delete of one version and a write with its own timestamp fall into a time range that
  * was exported earlier, so a copy would never get them.
  */
-import { TIMESTAMP_SIZE, TYPE_PUT } from '../../../base/cell/index.ts';
-import { highOf, isLess, lowOf, timestampAt, u32 } from '../../../base/cell/index.ts';
+import {
+  TIMESTAMP_SIZE,
+  TYPE_PUT,
+  highOf,
+  isLess,
+  lowOf,
+  timestampAt,
+  u32,
+} from '../../../base/cell/index.ts';
 import { PACKED_CELL_HEADER, Result } from '../../../base/model/index.ts';
 
 /** A cell is taken if its timestamp or its commit is in its range. */

@@ -3,11 +3,22 @@
  * comes from them. The copy keeps its own compression, block size, splits and the like.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { MEMBERS_BY_NAME, TYPES_ATTRIBUTE, familyOfName } from '../../../base/model/index.ts';
-import { familySettings, isNameOf, isOnHBase, parseTypes } from '../../../base/model/index.ts';
-import { isSameDefinition, readIndexMember, readIndexes } from '../../../base/model/index.ts';
-import { readSavedTypes, recordFamiliesOf, withCurrentTypes } from '../../../base/model/index.ts';
-import { withIndexMember } from '../../../base/model/index.ts';
+import {
+  MEMBERS_BY_NAME,
+  TYPES_ATTRIBUTE,
+  familyOfName,
+  familySettings,
+  isNameOf,
+  isOnHBase,
+  isSameDefinition,
+  parseTypes,
+  readIndexMember,
+  readIndexes,
+  readSavedTypes,
+  recordFamiliesOf,
+  withCurrentTypes,
+  withIndexMember,
+} from '../../../base/model/index.ts';
 import type { PortableConnection, TableSchema } from '../../../base/model/index.ts';
 import { withoutFaults } from '../../../core/engine/index.ts';
 import { LATE_ATTRIBUTE, lateFields } from '../../../records/late_fields.ts';

@@ -7,11 +7,11 @@ import { deserialize, serialize } from 'node:v8';
 import { equalBytes, mapKeyOf } from '../../../base/cell/index.ts';
 import {
   DuplicateValueException,
+  hasHorizon,
   readIndexes,
   toRow,
   withRemedy,
 } from '../../../base/model/index.ts';
-import { hasHorizon } from '../../../base/model/index.ts';
 import type { Mutation, PortableConnection, TransactTable } from '../../../base/model/index.ts';
 import { rowOf } from '../../../base/mutation/index.ts';
 import type { Work } from '../../common/index.ts';

@@ -35,8 +35,13 @@ import { pinFolder } from '../../../storage/manifest/index.ts';
 import { digestOrigin } from '../../backup/chain/origin.ts';
 import { syncFolders } from '../../common/checked_file.ts';
 import { rangeOfExport, readEarlierExport, selectionIn } from '../formats/export_chain.ts';
-import { EXPORT_FORMATS, tableDir, writeExportManifest } from '../formats/export_manifest.ts';
-import { disabledWarning, tablesKnownTo } from '../formats/export_manifest.ts';
+import {
+  EXPORT_FORMATS,
+  disabledWarning,
+  tableDir,
+  tablesKnownTo,
+  writeExportManifest,
+} from '../formats/export_manifest.ts';
 import type {
   ExportedFile,
   ExportedTable,

@@ -1,8 +1,13 @@
 /** Copies the rows of one scan into a part of an export, and counts them. */
 import { TIMESTAMP_SIZE, TYPE_PUT, timestampAt, u32 } from '../../../base/cell/index.ts';
 import { PACKED_CELL_HEADER, isOnHBase, scanOfRecords } from '../../../base/model/index.ts';
-import type { PortableConnection, Result, ScanOptions } from '../../../base/model/index.ts';
-import type { Scanner, TableDescription } from '../../../base/model/index.ts';
+import type {
+  PortableConnection,
+  Result,
+  ScanOptions,
+  Scanner,
+  TableDescription,
+} from '../../../base/model/index.ts';
 import { EmbeddedConnection, scanInto } from '../../../core/engine/index.ts';
 import { yieldToLoop } from '../../../io/index.ts';
 import { scanWithRecordTtls } from '../../../client/index.ts';

@@ -25,8 +25,15 @@ import { pinFolder } from '../../../storage/manifest/index.ts';
 import { DeferredRows } from './deferred_rows.ts';
 import { describeDropped, readChainImport, type ChainImport } from './import_chain.ts';
 import { advancePosition, beginPosition, describeGap, readPosition } from './import_position.ts';
-import { chainsOf, chooseTables, createTable, describeGaps } from './import_targets.ts';
-import { exportedOf, missingTables, specOf } from './import_targets.ts';
+import {
+  chainsOf,
+  chooseTables,
+  createTable,
+  describeGaps,
+  exportedOf,
+  missingTables,
+  specOf,
+} from './import_targets.ts';
 import type { Chosen } from './import_targets.ts';
 import { describeDrift } from './copy_schema.ts';
 import { planReplacements, recordImport } from './replace.ts';

@@ -1,11 +1,13 @@
 /** Keeps deleted cells deleted when a filter leaves out their delete markers. */
 import { isBytes } from '../../../io/index.ts';
-import { type CellView, TIMESTAMP_SIZE, compareRanges } from '../../../base/cell/index.ts';
 import {
+  TIMESTAMP_SIZE,
   TYPE_DELETE,
   TYPE_DELETE_COLUMN,
   TYPE_DELETE_FAMILY,
   TYPE_PUT,
+  compareRanges,
+  type CellView,
 } from '../../../base/cell/index.ts';
 import { parseFilter } from '../../../base/filter/index.ts';
 import type { FilterInput } from '../../../base/model/index.ts';

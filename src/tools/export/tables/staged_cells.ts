@@ -1,8 +1,19 @@
 /** Joins the cells of an export into rows, and stages them. It stops at a cell that `CellWriter` would change or refuse. */
-import { KEY_AT, LATEST_HIGH, TAG_TTL, TIMESTAMP_SIZE } from '../../../base/cell/index.ts';
-import { TYPE_DELETE, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY } from '../../../base/cell/index.ts';
-import { TYPE_DELETE_FAMILY_VERSION, TYPE_PUT } from '../../../base/cell/index.ts';
-import { copyRange, sameBytes, u16, u32 } from '../../../base/cell/index.ts';
+import {
+  KEY_AT,
+  LATEST_HIGH,
+  TAG_TTL,
+  TIMESTAMP_SIZE,
+  TYPE_DELETE,
+  TYPE_DELETE_COLUMN,
+  TYPE_DELETE_FAMILY,
+  TYPE_DELETE_FAMILY_VERSION,
+  TYPE_PUT,
+  copyRange,
+  sameBytes,
+  u16,
+  u32,
+} from '../../../base/cell/index.ts';
 import type { CellView } from '../../../base/cell/index.ts';
 import { knownFamilyAt } from '../../../base/mutation/index.ts';
 import type { StagedRows } from '../../../core/engine/index.ts';

@@ -1,10 +1,18 @@
 /** Compares two states cell by cell: a table at two points in time, or two stores. */
 import { EmbeddedConnection } from '../../../core/engine/index.ts';
-import { PACKED_CELL_HEADER, isHiddenTable, refuseOptions } from '../../../base/model/index.ts';
-import { TYPES_ATTRIBUTE, readIndexes, recordFamiliesOf } from '../../../base/model/index.ts';
-import { storedIndex, withIndexMember } from '../../../base/model/index.ts';
+import {
+  PACKED_CELL_HEADER,
+  TYPES_ATTRIBUTE,
+  isHiddenTable,
+  readIndexes,
+  recordFamiliesOf,
+  refuseOptions,
+  storedIndex,
+  withIndexMember,
+} from '../../../base/model/index.ts';
 import type {
   AsOf,
+  Cell,
   Connection,
   Result,
   ScanOptions,
@@ -13,7 +21,6 @@ import type {
 } from '../../../base/model/index.ts';
 import { compareKeyValues, compareRanges } from '../../../base/cell/index.ts';
 import { PackedCell } from '../../../storage/region/index.ts';
-import type { Cell } from '../../../base/model/index.ts';
 import { scanFor } from '../../common/index.ts';
 import type { Work } from '../../common/index.ts';
 

@@ -18,8 +18,14 @@
  * of a write. The row with the tag 'p' in place of 'k' holds the position of a build: the last key
  * that it has passed. In a completion, that key follows a mark of the pass that it belongs to.
  */
-import { NO_BYTES, ROW_LENGTH_MAX, afterPrefix, equalBytes } from '../../../cell/index.ts';
-import { lesserEnd, unescapedBytes } from '../../../cell/index.ts';
+import {
+  NO_BYTES,
+  ROW_LENGTH_MAX,
+  afterPrefix,
+  equalBytes,
+  lesserEnd,
+  unescapedBytes,
+} from '../../../cell/index.ts';
 import { SPAN_SIZE, spanAt, spanLength } from '../../../codec/index.ts';
 import { familyOfName } from '../attribute.ts';
 import { sizeOfType } from '../values.ts';
