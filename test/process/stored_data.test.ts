@@ -579,6 +579,43 @@ describe.each(RELEASES.slice(10))('formats since 0.10.0, written by %s', (releas
   });
 });
 
+describe.each(RELEASES.slice(11))('formats since 0.11.0, written by %s', (release) => {
+  test('a key keeps the names of its parts', async () => {
+    await using db = await openAt(unpack(release, 'named'));
+    const declare = (key) => declareTable(db, { name: 'readings', key, fields: { n: codecs.int } });
+    await expect(declare(orderedKey({ at: 'text', device: 'date desc' }))).rejects.toThrow(
+      'device',
+    );
+    const readings = await declare(orderedKey({ device: 'text', at: 'date desc' }));
+    const records = await readings.scan({ where: { at: new Date(1) } }).toArray();
+    expect(records).toMatchObject([{ row: ['a', new Date(1)], values: { n: 1 } }]);
+  });
+
+  test('a row that lacks a late field is an incomplete record', async () => {
+    await using db = await openAt(unpack(release, 'named'));
+    const fields = { user: codecs.text, plan: required(codecs.text) };
+    const users = await declareTable(db, { name: 'users', fields });
+    await expect(users.get('a')).rejects.toThrow('lacks the required field');
+  });
+
+  test('a loaded table knows the name of its key', async () => {
+    await using db = await open(unpack(release, 'loaded'));
+    const { attributes } = await db.admin.describeTable('people');
+    expect(attributes).toMatchObject({ CELLAR_LOAD_KEY: 'id' });
+    expect((await db.table('people').get('ann')).text('f:city')).toBe('Oslo');
+  });
+
+  test('a copy knows the schema that its last import left', async () => {
+    const next = path.join(work, 'next');
+    await using source = await openAt(unpack(release, 'dropping'));
+    await source.backups.export(['t'], next, { incremental: 'or-full' });
+    await using copy = await openAt(unpack(release, 'following'));
+    expect(settingsUnder(copy.engine.manifest, 'copied.')).toHaveLength(1);
+    await copy.admin.addFamily('t', 'own');
+    await expect(copy.backups.import(next, { replace: true })).rejects.toThrow('since an import');
+  });
+});
+
 describe.each(RELEASES.slice(5))('formats since 0.5.0, written by %s', (release) => {
   test.each(['indexed', 'indexed-killed', 'chain-indexed'])(
     'the indexes in %s are read as they are',
