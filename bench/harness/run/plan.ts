@@ -13,7 +13,8 @@ export interface Layout extends Shape {
   readonly isLevel?: true;
 }
 
-export type RowKind = 'people' | 'members' | 'accounts' | 'texts' | 'blobs';
+/** `profiles` are people with absent fields, text that is not ASCII, and a TTL. */
+export type RowKind = 'people' | 'profiles' | 'members' | 'accounts' | 'texts' | 'blobs';
 
 /** The peers run both kinds of TPC-C alike. */
 export type Books = 'ledger' | 'tpcc' | 'tpcc-prefix' | 'tpcc-prefix-exact';

@@ -1,5 +1,5 @@
 /** Carries out the turns of applications on one store, and checks the result of every read. */
-import { equal } from 'node:assert/strict';
+import { deepEqual, equal } from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { setImmediate as yieldToLoop } from 'node:timers/promises';
@@ -8,7 +8,14 @@ import { rate, settleProcess, together } from '../embedded/turns.ts';
 import type { StoreOptions } from '../embedded/store.ts';
 import type { Filling, Operation, Sample, Session, Turn } from '../../harness/run/plan.ts';
 import { CALLERS } from '../../harness/run/workloads.ts';
-import type { ApplicationStore, MemberKey, OpenApplication, Person, Value } from './store.ts';
+import type {
+  ApplicationStore,
+  MemberKey,
+  OpenApplication,
+  Person,
+  Profile,
+  Value,
+} from './store.ts';
 
 /** The writes of a fill that are under way together, and the most that their values take. */
 const FILL_ROWS = 500;
@@ -17,6 +24,8 @@ const WAITING_JOBS = 1000;
 const SCAN_ROWS = 50;
 const DEPOSIT = 1000;
 const UNIT_TEST_ROWS = 100;
+/** The records whose every field is compared after a turn of reads, untimed. */
+const COMPARED_ROWS = 200;
 /** Longer values are random bytes. */
 const TEXT_LENGTH_MAX = 1000;
 /** Reads that never wait would otherwise starve a store's background work. */
@@ -58,10 +67,37 @@ const personOf = (row: number): Person => ({
   active: row % 2 === 0,
 });
 
+const FIELDS = Object.keys(personOf(0)) as (keyof Person)[];
+const NAMES = ['Zoë Müller', 'Łucja Wąsik', 'Иван Петров', '山田 花子', 'José Núñez'];
+const CITIES = ['São Paulo', 'Kraków', 'Αθήνα', '東京', 'Zürich', 'İzmir', 'Hà Nội'];
+const NOTES = [
+  'Bitte nur vormittags läuten, Tür im Hof',
+  'Звонить после обеда 🙂',
+  '午後に配達してください',
+];
+
+/** Returns a record in which each optional field is absent one time in four, independently. */
+function profileOf(row: number): Profile {
+  const bits = Math.imul(row ^ (row >>> 7), 0x9e3779b1) >>> 22;
+  const has = (field: number): boolean => ((bits >> (2 * field)) & 3) !== 0;
+  const profile: { -readonly [Name in keyof Profile]: Profile[Name] } = {
+    name: `${NAMES[row % NAMES.length]} ${row}`,
+    visits: row,
+    active: row % 2 === 0,
+  };
+  if (has(0)) profile.email = `p${row}@example.org`;
+  if (has(1)) profile.city = CITIES[row % CITIES.length]!;
+  if (has(2)) profile.note = `${NOTES[row % NOTES.length]} ${row}`;
+  if (has(3)) profile.age = row % 90;
+  if (has(4)) profile.score = row / 7;
+  return profile;
+}
+
 export class ApplicationDriver {
   readonly #open: (folder: string) => Promise<ApplicationStore>;
   readonly #rows: number;
   readonly #value: Value;
+  readonly #recordOf: (row: number) => Profile;
   readonly #random = new Random(59);
   /** Opened by the first turn that needs it, so that a session can time the import. */
   #store: ApplicationStore | null = null;
@@ -71,6 +107,7 @@ export class ApplicationDriver {
     const { rows, valueLength } = layout;
     this.#open = async (folder) => open({ dir: path.join(dir, folder), dist, layout });
     this.#rows = this.#oldestJob = rows;
+    this.#recordOf = layout.application === 'profiles' ? profileOf : personOf;
     this.#value =
       valueLength > TEXT_LENGTH_MAX ? randomBytes(valueLength) : 'x'.repeat(valueLength);
   }
@@ -88,6 +125,8 @@ export class ApplicationDriver {
     if (turn.kind !== 'repeat') throw new Error(`an application has no turn of kind ${turn.kind}`);
     const sample = await rate(() => this.#repeat(store, turn.operation, turn.ms));
     if (turn.operation === 'transfer') await this.#checkBalances(store);
+    if (turn.operation === 'get-person' || turn.operation === 'scan-people')
+      await this.#checkFields(store);
     return sample;
   }
 
@@ -101,7 +140,7 @@ export class ApplicationDriver {
     const put = (row: number): unknown => store.put(keyOf(row), this.#value);
     switch (filling) {
       case 'people':
-        return this.#forRows(rows, (row) => store.putPerson(keyOf(row), personOf(row)));
+        return this.#forRows(rows, (row) => store.putPerson(keyOf(row), this.#recordOf(row)));
       case 'unordered-people':
         return this.#forRows(rows, (row) => store.putPerson(unorderedKeyOf(row), personOf(row)));
       case 'replaced-people':
@@ -192,6 +231,16 @@ export class ApplicationDriver {
     for (let row = 0; row < this.#rows; row++) {
       if (filling === 'unordered-people') equal(await store.getVisits(unorderedKeyOf(row)), row);
       if (filling === 'replaced-people') equal(await store.getVisits(keyOf(row)), row + 1);
+    }
+  }
+
+  async #checkFields(store: ApplicationStore): Promise<void> {
+    // SQLite has NULL for an absent field, and a number for a boolean.
+    const valuesOf = (record: Partial<Record<keyof Person, unknown>>): unknown[] =>
+      FIELDS.map((name) => (name === 'active' ? Number(record[name]) : (record[name] ?? null)));
+    for (let i = 0; i < COMPARED_ROWS; i++) {
+      const row = this.#random.int(this.#rows);
+      deepEqual(valuesOf((await store.getPerson(keyOf(row))) ?? {}), valuesOf(this.#recordOf(row)));
     }
   }
 

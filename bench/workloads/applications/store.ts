@@ -13,6 +13,12 @@ export interface Person {
   readonly active: boolean;
 }
 
+/** A person whose other five fields may be absent. */
+export type Profile = Pick<Person, 'name' | 'visits' | 'active'> & Partial<Person>;
+
+/** The time to live of a profile. None expires during a run. */
+export const PROFILE_TTL_DAYS = 30;
+
 export type Value = string | Uint8Array;
 export type Eventually<T> = T | Promise<T>;
 
@@ -29,14 +35,20 @@ export interface Members {
   sumVisits(start: MemberKey, limit: number): Eventually<number>;
 }
 
-/** A write is on the disk when its promise resolves. A store holds one kind of row. */
-export interface ApplicationStore {
-  putPerson(key: string, person: Person): Promise<unknown>;
-  /** Saves a whole record, so that no field of the old one remains. */
-  replacePerson(key: string, person: Person): Promise<unknown>;
+/** People or profiles. A read of profiles leaves out those that have expired. */
+export interface Records {
+  putPerson(key: string, person: Profile): Promise<unknown>;
+  /** Returns the record as the store decodes it, for a check of all its fields. */
+  getPerson(key: string): Eventually<Partial<Record<keyof Person, unknown>> | null | undefined>;
   /** These two decode whole records, and return the `visits` of one or the sum over a range. */
   getVisits(key: string): Eventually<number>;
   sumVisits(start: string, limit: number): Eventually<number>;
+}
+
+/** A write is on the disk when its promise resolves. A store holds one kind of row. */
+export interface ApplicationStore extends Records {
+  /** Saves a whole record, so that no field of the old one remains. */
+  replacePerson(key: string, person: Person): Promise<unknown>;
   readonly members: Members;
   put(key: string, value: Value): Promise<unknown>;
   get(key: string): Eventually<Value | null | undefined>;
@@ -54,3 +66,15 @@ export interface ApplicationStore {
 export type OpenApplication = (
   options: Omit<StoreOptions, 'create'>,
 ) => Eventually<ApplicationStore>;
+
+/** The part of lmdb's interface that the workloads use. */
+export interface Lmdb {
+  get<T>(key: string | MemberKey): T;
+  put(key: string | MemberKey, value: unknown): Promise<unknown>;
+  remove(key: string | MemberKey): Promise<unknown>;
+  getRange<T = Person>(range: object): Iterable<{ value: T }>;
+  getKeys(range: object): Iterable<string>;
+  getKeysCount(range: object): number;
+  transaction(task: () => void): Promise<unknown>;
+  close(): Promise<void>;
+}

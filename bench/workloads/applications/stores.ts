@@ -7,10 +7,12 @@ import type { RowKind } from '../../harness/run/plan.ts';
 import { importCellar } from '../embedded/stores/cellar.ts';
 import { TUNED_PRAGMAS } from '../embedded/stores/index.ts';
 import { groupWrites, openSqlite } from '../embedded/stores/sqlite.ts';
-import type { ApplicationStore, MemberKey, OpenApplication, Person, Value } from './store.ts';
+import { declareProfiles, profilesInLmdb, profilesInSqlite } from './profiles.ts';
+import type { ApplicationStore, Lmdb, MemberKey, OpenApplication, Person, Value } from './store.ts';
 
 const cellar: OpenApplication = async ({ dir, dist, layout: { application } }) => {
-  const { open, declareTable, orderedKey, codecs } = await importCellar<typeof Cellar>(dist);
+  const library = await importCellar<typeof Cellar>(dist);
+  const { open, declareTable, orderedKey, codecs } = library;
   const db = await open(dir);
   const { text, int, double, boolean, bytes } = codecs;
   const fields = {
@@ -27,7 +29,10 @@ const cellar: OpenApplication = async ({ dir, dist, layout: { application } }) =
   // Only the table of this dataset is declared, and no workload touches the others.
   const only = async <T>(kinds: readonly RowKind[], declare: () => Promise<T>): Promise<T> =>
     kinds.includes(application!) ? declare() : (undefined as T);
-  const people = await only(['people'], () => declareTable(db, { name: 't', fields }));
+  const people =
+    application === 'profiles'
+      ? await declareProfiles(library, db, fields)
+      : await only(['people'], () => declareTable(db, { name: 't', fields }));
   const members = await only(['members'], () =>
     declareTable(db, { name: 't', fields, key: orderedKey('text', 'int') }),
   );
@@ -52,6 +57,7 @@ const cellar: OpenApplication = async ({ dir, dist, layout: { application } }) =
     },
     putPerson: (key, person) => people.put(key, person),
     replacePerson: (key, person) => people.replace(key, person),
+    getPerson: (key) => people.get(key),
     getVisits: async (key) => (await people.get(key))!.visits!,
     sumVisits: (start, limit) => sumOf(people.scan({ start, limit })),
     put: (key, value) => values.put(key, { value }),
@@ -72,18 +78,7 @@ const cellar: OpenApplication = async ({ dir, dist, layout: { application } }) =
   };
 };
 
-interface Lmdb {
-  get<T>(key: string | MemberKey): T;
-  put(key: string | MemberKey, value: unknown): Promise<unknown>;
-  remove(key: string | MemberKey): Promise<unknown>;
-  getRange(range: object): Iterable<{ value: Person }>;
-  getKeys(range: object): Iterable<string>;
-  getKeysCount(range: object): number;
-  transaction(task: () => void): Promise<unknown>;
-  close(): Promise<void>;
-}
-
-const lmdb: OpenApplication = ({ dir }) => {
+const lmdb: OpenApplication = ({ dir, layout }) => {
   const db = loadPeer<{ open(options: object): Lmdb }>('lmdb').open({
     path: dir,
     overlappingSync: false,
@@ -104,8 +99,10 @@ const lmdb: OpenApplication = ({ dir }) => {
     },
     putPerson: (key, person) => db.put(key, person),
     replacePerson: (key, person) => db.put(key, person),
+    getPerson: (key) => db.get<Person>(key),
     getVisits: (key) => db.get<Person>(key).visits,
     sumVisits,
+    ...(layout.application === 'profiles' && profilesInLmdb(db)),
     put: (key, value) => db.put(key, value),
     get: (key) => db.get<Value>(key),
     delete: (key) => db.remove(key),
@@ -123,7 +120,7 @@ const lmdb: OpenApplication = ({ dir }) => {
   };
 };
 
-const sqlite: OpenApplication = ({ dir }) => {
+const sqlite: OpenApplication = ({ dir, layout }) => {
   mkdirSync(dir, { recursive: true });
   const db = openSqlite(path.join(dir, 'sqlite.db'), TUNED_PRAGMAS);
   const fields = 'name, email, city, note, age, visits, score, active';
@@ -167,9 +164,11 @@ const sqlite: OpenApplication = ({ dir }) => {
     },
     putPerson: savePerson,
     replacePerson: savePerson,
+    getPerson: (key) => getPerson.get(key),
     getVisits: (key) => getPerson.get(key)!.visits,
     sumVisits: (start, limit) =>
       scanPeople.all(start, limit).reduce((sum, { visits }) => sum + visits, 0),
+    ...(layout.application === 'profiles' && profilesInSqlite(db, fields, write)),
     put: (key, value) => write(() => put.run(key, value)),
     get: (key) => get.get(key),
     delete: (key) => write(() => remove.run(key)),

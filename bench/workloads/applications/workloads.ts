@@ -15,9 +15,11 @@ const LARGE_VALUE_BYTES = 256 * 1024;
 const ROWS_MIN = 100;
 const SESSIONS = 30;
 const STARTS = 5;
+const PROFILES = 'such records with absent fields, text that is not ASCII, and a TTL';
 /** By dataset. The others hold texts. */
 const ROW_KINDS: Readonly<Record<string, RowKind>> = {
   records: 'people',
+  profiles: 'profiles',
   unordered: 'people',
   edited: 'members',
   accounts: 'accounts',
@@ -51,11 +53,14 @@ export function planApplications(timing: Timing, scale: Scale): Dataset[] {
   const cached = fill('members-cache');
   const reopened: Turn[] = [{ kind: 'restart' }, cached];
   const transfers = repeat('transfers', 'transfers, 32 at a time', 'transfer', [fill('accounts')]);
+  const putsAndReads = [
+    puts('people'),
+    repeat('gets', 'gets', 'get-person', fromFiles),
+    repeat('scans', 'scans of 50', 'scan-people', fromFiles),
+  ];
   return [
     dataset('records', 100_000, 'records of eight typed fields', [
-      puts('people'),
-      repeat('gets', 'gets', 'get-person', fromFiles),
-      repeat('scans', 'scans of 50', 'scan-people', fromFiles),
+      ...putsAndReads,
       {
         id: 'replaces',
         title: 'durable `replace` of each record',
@@ -64,6 +69,7 @@ export function planApplications(timing: Timing, scale: Scale): Dataset[] {
         turns: [fill('replaced-people')],
       },
     ]),
+    dataset('profiles', 100_000, PROFILES, putsAndReads),
     dataset('unordered', 100_000, 'such records with keys in no order', [puts('unordered-people')]),
     dataset('edited', 100_000, 'such records with a key of two parts, some updated or deleted', [
       {
