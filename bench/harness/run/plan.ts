@@ -68,6 +68,8 @@ export type Query =
   | 'load-csv'
   | 'test';
 
+export type FirstQuery = 'count' | 'count-equal' | 'where' | 'index-count' | Totals;
+
 /** A write of all keys: in atomic batches of so many facts each, or by one `clear`. */
 export type LevelWrite =
   | { readonly type: 'put' | 'del'; readonly facts: number; readonly callers: number }
@@ -79,11 +81,17 @@ export interface Timing {
   readonly turns: number;
 }
 
+/** The turns of a workload of first reads. Each has a new process. */
+export const RESTARTS = 3;
+
 /** One store's uninterrupted piece of work. `from` and `to` are row numbers, `to` exclusive. */
 export type Turn =
   | { readonly kind: 'fill'; readonly filling: Filling }
   | { readonly kind: 'repeat'; readonly operation: Operation; readonly ms: number }
   | { readonly kind: 'query'; readonly query: Query; readonly ms: number }
+  /** The first reads of a new process, timed once the store is open. */
+  | { readonly kind: 'first-reads'; readonly operation: Operation; readonly count: number }
+  | { readonly kind: 'first-query'; readonly query: FirstQuery }
   | { readonly kind: 'level'; readonly write: LevelWrite }
   /** With `audits`, the books are checked after the timed work. */
   | {

@@ -16,12 +16,12 @@ import type {
   Profile,
   Value,
 } from './store.ts';
+import { SCAN_ROWS } from './workloads.ts';
 
 /** The writes of a fill that are under way together, and the most that their values take. */
 const FILL_ROWS = 500;
 const FILL_BYTES = 2 * 1024 * 1024;
 const WAITING_JOBS = 1000;
-const SCAN_ROWS = 50;
 const DEPOSIT = 1000;
 const UNIT_TEST_ROWS = 100;
 /** The records whose every field is compared after a turn of reads, untimed. */
@@ -122,8 +122,10 @@ export class ApplicationDriver {
       await this.#checkFilling(store, turn.filling);
       return sample;
     }
-    if (turn.kind !== 'repeat') throw new Error(`an application has no turn of kind ${turn.kind}`);
-    const sample = await rate(() => this.#repeat(store, turn.operation, turn.ms));
+    if (turn.kind !== 'repeat' && turn.kind !== 'first-reads')
+      throw new Error(`an application has no turn of kind ${turn.kind}`);
+    const limit = turn.kind === 'repeat' ? { ms: turn.ms } : { countMax: turn.count };
+    const sample = await rate(() => this.#repeat(store, turn.operation, limit));
     if (turn.operation === 'transfer') await this.#checkBalances(store);
     if (turn.operation === 'get-person' || turn.operation === 'scan-people')
       await this.#checkFields(store);
@@ -179,14 +181,18 @@ export class ApplicationDriver {
     return rows;
   }
 
-  async #repeat(store: ApplicationStore, operation: Operation, ms: number): Promise<number> {
+  async #repeat(
+    store: ApplicationStore,
+    operation: Operation,
+    { ms = Infinity, countMax = Infinity },
+  ): Promise<number> {
     const end = performance.now() + ms;
     let count = 0;
     await together(operation === 'transfer' ? CALLERS : 1, async () => {
       do {
         await this.#operate(store, operation);
         if (++count % OPERATIONS_PER_TURN === 0) await yieldToLoop();
-      } while (performance.now() < end);
+      } while (count < countMax && performance.now() < end);
     });
     return count;
   }

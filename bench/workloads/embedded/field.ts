@@ -43,6 +43,11 @@ export function embeddedField(names: readonly string[], dir: string, baseline?: 
   };
 }
 
+const needsNewProcess = (turn: Turn): boolean =>
+  turn.kind === 'first-reads' ||
+  turn.kind === 'first-query' ||
+  (turn.kind === 'session' && turn.session === 'first-put');
+
 class StoreProcess implements Contestant {
   readonly name: string;
   readonly #kind: string;
@@ -76,7 +81,7 @@ class StoreProcess implements Contestant {
 
   async take(turn: Turn): Promise<Sample> {
     const { dir } = this.#options;
-    if (turn.kind === 'session' && turn.session === 'first-put') await this.#restart();
+    if (needsNewProcess(turn)) await this.#restart();
     let bytes = 0;
     if (turn.kind === 'disk') bytes = diskBytesOf(dir);
     else if (turn.kind === 'written') bytes = writtenBytesOf(this.#child.pid!);

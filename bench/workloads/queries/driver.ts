@@ -10,7 +10,7 @@ import type { Person } from '../applications/store.ts';
 import { Random } from '../../../src/cli/bench/rows.ts';
 import { peakMemory, settleProcess } from '../embedded/turns.ts';
 import type { StoreOptions } from '../embedded/store.ts';
-import type { Query, Sample, Totals, Turn } from '../../harness/run/plan.ts';
+import type { FirstQuery, Query, Sample, Totals, Turn } from '../../harness/run/plan.ts';
 import type { CityTotals, People, QueryProduct, QueryStore } from './stores.ts';
 
 const TABLE = 'people';
@@ -74,7 +74,7 @@ export class QueryDriver {
   /** Filled by the first turn that needs it, so that each workload can run alone. */
   #store: QueryStore | null = null;
   #isEdited = false;
-  /** It ends with this process. */
+  /** It ends with the store, or with this process. */
   #second: ChildProcess | null = null;
 
   constructor(kind: string, product: QueryProduct, { dir, dist, layout }: StoreOptions) {
@@ -88,11 +88,15 @@ export class QueryDriver {
   /** Returns the turn's sample. Throws if the store fails or returns a wrong result. */
   async take(turn: Turn): Promise<Sample> {
     if (turn.kind === 'memory') return peakMemory();
+    if (turn.kind === 'first-query')
+      return { value: await this.#timeFirst(turn.query), seconds: 0 };
     if (turn.kind !== 'query') throw new Error(`queries have no turn of kind ${turn.kind}`);
     return { value: await this.#measure(turn.query, turn.ms), seconds: 0 };
   }
 
   async close(): Promise<void> {
+    // It would take the folder over, and might still hold it after a restart.
+    if (this.#second?.kill()) await once(this.#second, 'exit');
     await this.#store?.close();
   }
 
@@ -116,6 +120,13 @@ export class QueryDriver {
     }
     const ask = (): Promise<void> => this.#ask(people, query);
     return query === 'stall' ? longestDelayMs(ask) : meanMs(ask, ms);
+  }
+
+  /** Needs a folder that an earlier process has filled. It does not wait for the store to be idle. */
+  async #timeFirst(query: FirstQuery): Promise<number> {
+    const isShared = query === 'sum-groups' || query === 'sum-index';
+    this.#store = await this.#product.open(path.join(this.#dir, 'store'), isShared);
+    return this.#measure(query, 0);
   }
 
   async #timeSecond(query: Totals, ms: number): Promise<number> {
