@@ -1,97 +1,122 @@
-/** The workloads that the README shows. They are chosen by what users do, whichever store wins. */
-import { readFileSync } from 'node:fs';
-import path from 'node:path';
-import { ROOT } from '../common/peers.ts';
+/** The README's section on speed. It shows what the README's examples do, whichever store wins. */
+import { formatRatio } from '../common/stats.ts';
 import type { Part } from '../run/workloads.ts';
 import { figureOf, formatFigure, rankPeers, ratioOf } from './figures.ts';
-import { plotBars } from './plot.ts';
-import type { Bar } from './plot.ts';
-import type { PartResult, SavedRow } from './results.ts';
+import { countStandings, readRows } from './page_tables.ts';
+import { plotBars, type Bar } from './plot.ts';
+import type { PartResult } from './results.ts';
 
-type Headline = readonly [part: Part, workload: string, label: string];
-type ResultOf = (part: Part) => PartResult | null;
+export interface Sources {
+  readonly resultOf: (part: Part) => PartResult | null;
+  /** The text of docs/bench.md. */
+  readonly page: string;
+}
 
-export const PLOTTED: readonly Headline[] = [
-  ['applications', 'records/puts', 'Write typed records durably'],
-  ['applications', 'records/gets', 'Get a record'],
-  ['applications', 'records/scans', 'Scan 50 records'],
-  ['applications', 'queue/jobs', 'Take a job from a queue and add one'],
-  ['applications', 'accounts/transfers', 'Transfer between accounts in a transaction'],
-  ['applications', 'sessions/visit', 'Open a store, get, put and close'],
-  ['server', 'wide/ycsb-a', 'Server: reads and updates (YCSB A)'],
-  ['server', 'wide/ycsb-e', 'Server: short scans of ten columns (YCSB E)'],
-  ['server', 'narrow/ycsb-e', 'Server: short scans of one column (YCSB E)'],
+interface OfPart {
+  readonly label: string;
+  readonly part: Part;
+  readonly id: string;
+}
+
+/** A row of a named benchmark. It has Cellar's figure first, and then each peer's with its ratio. */
+interface OfPage {
+  readonly label: string;
+  readonly block: string;
+  readonly row: string;
+  readonly unit: string;
+  readonly peers: readonly string[];
+}
+
+/** A bar, with the best peer's name and the version of Cellar, unless it was not measured. */
+export interface Comparison extends Bar {
+  readonly peer?: string;
+  readonly cellar?: string;
+}
+
+export const PLOT = 'docs/speed.png';
+const TITLE = "Cellar's speed as a multiple of the best peer's";
+const PEER_NAMES: Readonly<Record<string, string>> = { hbase: 'HBase', sqlite: 'SQLite' };
+
+const of = (part: Part, id: string, label: string): OfPart => ({ label, part, id });
+const COMMAND = { block: 'commands', unit: 'MB/s', peers: ['SQLite', 'file copy'] };
+const SUITE = { block: 'tests', unit: 's', peers: ['SQLite'] };
+
+export const PLOTTED: readonly (OfPart | OfPage)[] = [
+  of('applications', 'sessions/first-put', 'Load the package, open a new store and put'),
+  of('applications', 'records/puts', 'Durable typed puts, 500 at a time'),
+  of('applications', 'records/gets', 'Gets, warm cache'),
+  of('applications', 'records/first-gets', 'First gets after a restart'),
+  of('applications', 'profiles/gets', 'Gets of varied records with a TTL, warm cache'),
+  of('applications', 'records/scans', 'Scans of 50, warm cache'),
+  of('applications', 'records/first-scans', 'First scans after a restart'),
+  { label: 'A suite of 300 tests in node:test', row: '`node:test`', ...SUITE },
+  of('transactions', 'tpcc-prefix-exact/single', 'Prefix transactions (TPC-C), one at a time'),
+  of('transactions', 'tpcc-prefix-exact/concurrent', 'Prefix transactions (TPC-C), 32 at a time'),
+  { label: 'An export', row: 'export', ...COMMAND },
+  { label: 'A full backup', row: 'backup', ...COMMAND },
+  of('server', 'narrow/ycsb-e', "Short scans by HBase's Java client, warm cache"),
 ];
 
-export const LISTED: readonly Headline[] = [
-  ['transactions', 'tpcc-prefix/concurrent', 'TPC-C by prefix transactions'],
-  ['queries', 'summed/sum-groups', 'Sums by group over 100,000 records'],
-  ['queries', 'summed/second-sum-groups', 'The same sums from a second process'],
-  ['embedded', 'narrow/load', 'Loading a million rows'],
-  ['embedded', 'narrow/uniform', 'Random reads of those rows'],
-  ['server', 'small/start', "From a server's start to its first response, at `SYNC_WAL`"],
-];
-
-/**
- * Rows of the named benchmarks in docs/bench.md. SQLite's figure follows Cellar's, which is the
- * row's first unless `column` says otherwise.
- */
-const QUOTED: readonly (readonly [row: string, label: string, unit: string, column?: number])[] = [
-  ['Vitest', 'A suite of 300 tests in Vitest', 's'],
-  ['export', 'An export', 'MB/s'],
-  ['import', 'An import', 'MB/s'],
-  ['backup', 'A full backup', 'MB/s'],
-  ['restore', 'A restore', 'MB/s'],
-  ['gets, one at a time', 'Gets from a second process', 'op/s', 3],
-];
+/** Returns the bars. It leaves out a workload that is newer than the saved result of its part. */
+export const compareHeadlines = ({ resultOf, page }: Sources): Comparison[] =>
+  PLOTTED.flatMap((one) =>
+    'part' in one ? compareSaved(one, resultOf) : compareQuoted(one, page),
+  );
 
 /** Returns the README's plot as SVG. */
-export function plotHeadlines(resultOf: ResultOf): string {
-  return plotBars(
-    PLOTTED.map((headline) => compare(headline, resultOf)),
-    {
-      title: "Cellar's speed as a multiple of its peer's",
-      subtitle:
-        'The peer is the faster of lmdb and SQLite, or for the server Apache HBase (both at SYNC_WAL). Right of the line, Cellar is faster.',
-    },
+export function plotHeadlines(sources: Sources): string {
+  const subtitle =
+    'The best peer is named first. Right of the line, Cellar is faster. A warm cache is that of a table that has been read through.';
+  return plotBars(compareHeadlines(sources), { title: TITLE, subtitle });
+}
+
+/** Returns the README's section as Markdown: the plot with its alt text, and the count of rows. */
+export function describeSpeed(sources: Sources): string {
+  const bars = compareHeadlines(sources);
+  const ratios = bars.map(
+    ({ label, ratio, peer, note }) =>
+      `${label}: ${ratio === null ? note : `${formatRatio(ratio)} × ${peer}`}.`,
   );
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  const versions = new Set(bars.flatMap(({ cellar }) => cellar ?? []).sort(compare));
+  const { all, ahead, behind } = countStandings(sources.page);
+  return [
+    `![${TITLE}.\n${ratios.join('\n')}](${PLOT})\n`,
+    `Cellar is ahead in ${ahead} of the ${all} embedded rows of the [benchmarks](docs/bench.md), and behind in ${behind}.`,
+    `These are the figures of Cellar ${new Intl.ListFormat('en-GB').format(versions)}.`,
+  ].join('\n');
 }
 
-/** Returns the README's list of further figures as Markdown. */
-export function listHeadlines(resultOf: ResultOf): string {
-  const page = readFileSync(path.join(ROOT, 'docs/bench.md'), 'utf8');
-  const quoted = QUOTED.map(([row, label, unit, column = 1]) => {
-    const cells = new RegExp(`^\\| (${row} \\| .*) \\|$`, 'm').exec(page)?.[1]?.split(' | ');
-    const [ours, peer] = cells?.slice(column) ?? [];
-    return {
-      label,
-      note: ours === undefined ? 'not measured' : `${ours} ${unit} (SQLite: ${peer})`,
-    };
-  });
-  return [...quoted, ...LISTED.map((headline) => compare(headline, resultOf))]
-    .map(({ label, note }) => `- ${label}: ${note}.`)
-    .join('\n');
+const unmeasured = (label: string): Comparison => ({ label, note: 'not measured', ratio: null });
+
+/** Returns the note of a bar and its best peer, given the peers with the best first. */
+function describePeers(ours: string, peers: readonly { name: string; figure: string }[]) {
+  const figures = peers.map(({ name, figure }) => `${name}: ${figure}`);
+  return { note: `${ours} (${figures.join('; ')})`, peer: peers[0]!.name };
 }
 
-/** Returns the README's sentence on the versions of Cellar that its plot and list show. */
-export function describeVersions(resultOf: ResultOf): string {
-  const rows = [...PLOTTED, ...LISTED].flatMap((headline) => rowOf(headline, resultOf) ?? []);
-  const versions = new Set(
-    rows.map(({ run }) => run.cellar).sort(new Intl.Collator('en', { numeric: true }).compare),
-  );
-  return `These are the figures of Cellar ${new Intl.ListFormat('en-GB').format(versions)}.`;
-}
-
-const rowOf = ([part, workload]: Headline, resultOf: ResultOf): SavedRow | undefined =>
-  resultOf(part)?.rows.find(({ id }) => id === workload);
-
-function compare(headline: Headline, resultOf: ResultOf): Bar {
-  const [, , label] = headline;
-  const row = rowOf(headline, resultOf);
-  const ratio = row === undefined ? null : ratioOf(row, 'cellar');
-  if (row === undefined || ratio === null) return { label, note: 'not measured', ratio };
-  const best = rankPeers(row)[0]!;
-  const peer = { hbase: 'HBase', sqlite: 'SQLite' }[best.name] ?? best.name;
+function compareSaved({ label, part, id }: OfPart, resultOf: Sources['resultOf']): Comparison | [] {
+  const result = resultOf(part);
+  if (result === null) return unmeasured(label);
+  const row = result.rows.find((one) => one.id === id);
+  if (row === undefined) return [];
+  const ratio = ratioOf(row, 'cellar');
+  if (ratio === null) return unmeasured(label);
+  const peers = rankPeers(row).map(({ name, value }) => ({
+    name: PEER_NAMES[name] ?? name,
+    figure: formatFigure(value),
+  }));
   const ours = `${formatFigure(figureOf(row, 'cellar'))} ${row.unit}`;
-  return { label, note: `${ours} (${peer}: ${formatFigure(best.value)})`, ratio };
+  return { label, ratio, cellar: row.run.cellar, ...describePeers(ours, peers) };
+}
+
+function compareQuoted({ label, block, row, unit, peers }: OfPage, page: string): Comparison {
+  const found = readRows(page).find((one) => one.block === block && one.cells[0] === row);
+  if (found === undefined) return unmeasured(label);
+  const [, ours, ...rest] = found.cells;
+  const ranked = peers
+    .map((name, i) => ({ name, figure: rest[2 * i]!, ratio: Number(rest[2 * i + 1]) }))
+    .sort((a, b) => a.ratio - b.ratio);
+  const { ratio } = ranked[0]!;
+  return { label, ratio, cellar: found.cellar, ...describePeers(`${ours} ${unit}`, ranked) };
 }

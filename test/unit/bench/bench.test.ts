@@ -3,7 +3,13 @@ import { describe, expect, test } from 'vitest';
 import { StoreTurns } from '../../../bench/workloads/embedded/turns.ts';
 import type { Store } from '../../../bench/workloads/embedded/store.ts';
 import { figureOf, rankPeers, ratioOf } from '../../../bench/harness/report/figures.ts';
-import { LISTED, PLOTTED, plotHeadlines } from '../../../bench/harness/report/headlines.ts';
+import {
+  PLOTTED,
+  compareHeadlines,
+  describeSpeed,
+  plotHeadlines,
+} from '../../../bench/harness/report/headlines.ts';
+import { countStandings } from '../../../bench/harness/report/page_tables.ts';
 import { mergeRows } from '../../../bench/harness/report/results.ts';
 import { partTables, replaceBlock } from '../../../bench/harness/report/tables.ts';
 import { listWorkloads, parseOptions } from '../../../bench/harness/run/options.ts';
@@ -147,17 +153,55 @@ test('only --save saves, and unknown names are refused', () => {
   }
 });
 
-test('the README shows workloads that exist', () => {
-  for (const [part, id] of [...PLOTTED, ...LISTED]) expect(listWorkloads(part)).toContain(id);
-});
-
-test('the plot shows a loss against the best peer, and says what was not measured', () => {
-  const took = (value) => [{ value, seconds: 0 }];
+describe("the README's speeds", () => {
+  const block = (name: string, ...lines: string[]): string =>
+    `<!-- ${name}: written -->\n\nCellar 2.0.0, measured on a day\n\n${lines.join('\n')}\n\n<!-- /${name} -->`;
+  const page = [
+    '| by hand | ratio |\n|---|--:|\n| a | 2.0 |',
+    block(
+      'commands',
+      '| MB/s | Cellar | `sqlite3` | ratio | synced copy | ratio |\n|---|',
+      '| export | 300 | 200 | 1.5 | 600 | 0.50 |',
+      '| backup | 900 | 450 | 2.0 | 300 | 3.0 |',
+      '| tie | 300 | 300 | 1.0 | 200 | 1.5 |',
+      '| far ahead | 2,000 | 1 | 2,000 | – | – |',
+      '| no peer | 300 | – | – | – | – |',
+    ),
+    '## Server',
+    block('server', '| a | ratio |\n|---|', '| gets | 2.0 |'),
+  ].join('\n\n');
+  const took = (value: number) => [{ value, seconds: 0 }];
   const samples = { cellar: took(8), lmdb: took(4), sqlite: took(2) };
-  const plot = plotHeadlines(() => ({ rows: [{ id: 'sessions/visit', unit: 'ms', samples }] }));
-  expect(plot).toContain('>8 ms (SQLite: 2)<');
-  expect(plot).toContain('>0.25 ×<');
-  expect(plot.match(/not measured/g)).toHaveLength(PLOTTED.length - 1);
+  const rows = [
+    { id: 'sessions/first-put', unit: 'ms', samples, run: { cellar: '1.0.0' } },
+    { id: 'records/puts', unit: 'ms', samples: { lmdb: took(4) } },
+  ];
+  const sources = { resultOf: (part) => (part === 'server' ? null : { rows }), page };
+
+  test('are of workloads that exist', () => {
+    for (const { part, id } of PLOTTED.filter((one) => 'part' in one))
+      expect(listWorkloads(part)).toContain(id);
+  });
+
+  test('are against the best peer, and say what was not measured', () => {
+    expect(compareHeadlines(sources).map(({ note, ratio }) => [note, ratio])).toEqual([
+      ['8 ms (SQLite: 2; lmdb: 4)', 0.25],
+      ['not measured', null],
+      ['not measured', null],
+      ['300 MB/s (file copy: 600; SQLite: 200)', 0.5],
+      ['900 MB/s (SQLite: 450; file copy: 300)', 2],
+      ['not measured', null],
+    ]);
+    expect(plotHeadlines(sources)).toContain('>0.25 ×<');
+    expect(describeSpeed(sources)).toMatch(
+      /An export: 0\.50 × file copy\..*Cellar 1\.0\.0 and 2\.0\.0\./s,
+    );
+  });
+
+  test('count each generated row before the server by its lowest ratio', () => {
+    expect(describeSpeed(sources)).toMatch(/ahead in 2 of the 4 embedded rows.* behind in 1\./);
+    expect(() => countStandings('## Servers')).toThrow('lacks');
+  });
 });
 
 test('the soak plots its points', () => {
