@@ -52,14 +52,16 @@ export function planApplications(timing: Timing, scale: Scale): Dataset[] {
   });
   const [records, blobs] = [rowsOf(100_000), rowsOf(800)];
   const fromFiles: Turn[] = [{ kind: 'restart' }, fill('cache')];
-  const cached = fill('members-cache');
-  const reopened: Turn[] = [{ kind: 'restart' }, cached];
+  // Cellar fills its pages in the second pass, which would not fit the timed warm-up.
+  const warmed = [...fromFiles, fill('cache')];
+  const cached = [fill('members-cache'), fill('members-cache')];
+  const reopened: Turn[] = [{ kind: 'restart' }, ...cached];
   const transfers = repeat('transfers', 'transfers, 32 at a time', 'transfer', [fill('accounts')]);
   const putsAndReads = [
     puts('people'),
-    repeat('gets', 'gets, warm', 'get-person', fromFiles),
+    repeat('gets', 'gets, warm', 'get-person', warmed),
     firstGets('get-person', records),
-    repeat('scans', 'scans of 50, warm', 'scan-people', fromFiles),
+    repeat('scans', 'scans of 50, warm', 'scan-people', warmed),
     firstScans('scan-people', records),
   ];
   const replaces = { id: 'replaces', title: 'durable `replace` of each record' };
@@ -72,8 +74,8 @@ export function planApplications(timing: Timing, scale: Scale): Dataset[] {
     dataset('unordered', records, 'such records with keys in no order', [puts('unordered-people')]),
     dataset('edited', records, 'such records with a key of two parts, some updated or deleted', [
       { ...edits, warmUp: [fill('members'), { kind: 'restart' }] },
-      repeat('gets', 'gets, warm', 'get-member', [cached]),
-      repeat('scans', 'scans of 50, warm', 'scan-members', [cached]),
+      repeat('gets', 'gets, warm', 'get-member', cached),
+      repeat('scans', 'scans of 50, warm', 'scan-members', cached),
       repeat('reopened-gets', 'gets from two files, warm', 'get-member', reopened),
       firstGets('get-member', records),
       repeat('reopened-scans', 'scans of 50 from two files, warm', 'scan-members', reopened),
