@@ -49,9 +49,13 @@ describe.each([TO, BUCKET])('in %s', (to) => {
       backups.slice(1).map(({ id }) => id),
     );
     for (const [asOf, wanted] of points) expect(await site.restored({ asOf })).toEqual(wanted);
+    expect(await site.kinds()).toBe('fi');
     await redeploy();
-    await site.put('d').then(() => site.db.backups.sync());
+    // The backup of a start runs on a real timer, so it could otherwise come before or after the put.
+    await site.pass(0);
     expect(await site.kinds()).toBe('fii');
+    await site.put('d').then(() => site.db.backups.sync());
+    expect(await site.kinds()).toBe('fiii');
   });
 
   test('a prune by hand takes the runs for one store', async () => {
