@@ -21,6 +21,7 @@ import {
 } from '../../../base/model/index.ts';
 import type { PortableConnection, TableSchema } from '../../../base/model/index.ts';
 import { withoutFaults } from '../../../core/engine/index.ts';
+import { outlastsTtl } from '../../../core/engine/state/delete_markers.ts';
 import { LATE_ATTRIBUTE, lateFields } from '../../../records/late_fields.ts';
 import { shortDigest } from '../../common/short_digest.ts';
 import { exportedOf, renamedSchema, schemaOfChain, selectedFamilies } from './import_targets.ts';
@@ -77,6 +78,14 @@ export function listDifferences(a: TableSchema, b: TableSchema): string[] {
     own.has(name) && other.has(name) ? name : name.replace(/^\w+ of /, '');
   return [...new Set(differing.map(named))];
 }
+
+/** Returns whether a copy may have cells that the schema `wanted` would end. */
+export const keepsMore = (copy: TableSchema, wanted: TableSchema): boolean =>
+  outlastsTtl(wanted, copy) ||
+  recordFamiliesOf(copy).some((own) => {
+    const next = wanted.families.find(({ name }) => name === own.name);
+    return next === undefined || familySettings(next).versions < familySettings(own).versions;
+  });
 
 /**
  * Returns the copy's schema after it has followed a chain. Its other families stay, with their types,

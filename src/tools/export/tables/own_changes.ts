@@ -9,7 +9,8 @@
  * The state is `begun` or `ended`, for an import that did so at this TSO and time, or `written`. The
  * digests, joined by commas, are of the schemas that imports have left or are about to leave. The
  * last field is 0 or 1. A table that release 0.10.0 or an earlier one has filled has only positions
- * (import_position.ts).
+ * (import_position.ts), which do not show a change that was made before its last import. It therefore
+ * counts as altered if the schema of its exports would end some of its cells.
  */
 import { joinHalves, timestampAt, u32 } from '../../../base/cell/index.ts';
 import { recordFamiliesOf } from '../../../base/model/index.ts';
@@ -19,7 +20,7 @@ import { findPurgedTso } from '../../../core/engine/state/delete_markers.ts';
 import { physicalMsOf, tsoFrom } from '../../../storage/tso/index.ts';
 import { hasRows, type Work } from '../../common/index.ts';
 import { readCells } from '../formats/import_source.ts';
-import { digestSchema, listDifferences } from './copy_schema.ts';
+import { digestSchema, keepsMore, listDifferences } from './copy_schema.ts';
 import { listPositions } from './import_position.ts';
 import type { Chosen } from './import_targets.ts';
 
@@ -44,16 +45,26 @@ export interface OwnChanges {
   readonly lacksCells: boolean;
 }
 
-/** The state of one table. `chosen` has the exports that this run imports into it. */
+/**
+ * The state of one table. `chosen` has the exports that this run imports into it, and `wanted` is the
+ * schema that they ask for.
+ */
 export class CopyState {
   readonly #store: EmbeddedConnection;
   readonly #work: Work;
   readonly #chosen: readonly Chosen[];
+  readonly #wanted: TableSchema;
 
-  constructor(store: EmbeddedConnection, work: Work, chosen: readonly Chosen[]) {
+  constructor(
+    store: EmbeddedConnection,
+    work: Work,
+    chosen: readonly Chosen[],
+    wanted: TableSchema,
+  ) {
     this.#store = store;
     this.#work = work;
     this.#chosen = chosen;
+    this.#wanted = wanted;
   }
 
   get #table(): TableState {
@@ -72,10 +83,11 @@ export class CopyState {
   }
 
   /**
-   * Records that an import begins or has ended. `wanted` is the schema that its exports ask for, so a
-   * table that was altered to that schema is a copy again.
+   * Records that an import begins or has ended. A table that was altered to the wanted schema is a
+   * copy again.
    */
-  async save(state: 'begun' | 'ended', wanted: TableSchema): Promise<void> {
+  async save(state: 'begun' | 'ended'): Promise<void> {
+    const wanted = this.#wanted;
     const { manifest, readPoint, env } = this.#store.engine;
     const [tso, ms] = [readPoint.appliedTso, env.clock.nowMs()];
     const { isWritten, isAltered, lacksCells } = await this.find();
@@ -104,7 +116,8 @@ export class CopyState {
     if (endMs === null) return null;
     const { schemas } = manifest.get('table', table.id)!;
     const { schema } = schemas.findLast((one) => physicalMsOf(one.tso) <= endMs) ?? schemas[0]!;
-    return { state: 'begun', tso: 0n, ms: endMs, digests: [digestSchema(schema)] };
+    const known = keepsMore(table.schema, this.#wanted) ? [] : [digestSchema(schema)];
+    return { state: 'begun', tso: 0n, ms: endMs, digests: known };
   }
 
   /** Returns the end of the last export that the table has, or null. */

@@ -54,7 +54,7 @@ export async function planReplacements(
   for (const [target, own] of groupByTarget(existing)) {
     const copy = store.engine.catalog.get(target).schema;
     const wanted = options.replace === true ? wantedSchema(store, own, options) : copy;
-    const changes = await new CopyState(store, work, own).find();
+    const changes = await new CopyState(store, work, own, wanted).find();
     const isEmptied = await judgeCopy(store, chainsOf(own), { ...changes, wanted }, options);
     const altered = listDifferences(copy, wanted);
     if (typeof isEmptied !== 'boolean') refused.set(target, isEmptied);
@@ -91,7 +91,7 @@ export async function recordImport(
 ): Promise<void> {
   if (!(store instanceof EmbeddedConnection)) return;
   const save = (own: readonly Chosen[]): Promise<void> =>
-    new CopyState(store, work, own).save(state, wantedSchema(store, own, options));
+    new CopyState(store, work, own, wantedSchema(store, own, options)).save(state);
   // Commits that are queued together share their syncs.
   await Promise.all(groupByTarget(chosen).values().map(save));
 }

@@ -322,6 +322,41 @@ describe('after a failover', () => {
     }),
   );
 
+  const ownSchemas: Record<string, (pair: Pair) => Promise<unknown>> = {
+    'a family': async ({ copy }) => {
+      await copy.admin.addFamily('t', 'own');
+      await copy.table('t').put('mine', { 'own:q': 'x' });
+    },
+    'a longer ttl': ({ copy }) => declareTable(copy, { ...FIRST, ttl: '30d' }),
+    'more versions': ({ copy }) => declareTable(copy, { ...FIRST, versions: 3 }),
+  };
+
+  test.each(Object.keys(ownSchemas))('%s from before an import of the last release stays', (name) =>
+    onPair(async (pair) => {
+      await ownSchemas[name]!(pair);
+      await pair.export();
+      await pair.import({ replace: false });
+      await pair.forgetMark();
+      const before = await pair.copy.admin.describeTable('t');
+      await expect(pair.night()).rejects.toThrow(OWN);
+      await pair.import({ replace: false });
+      await expect(pair.night()).rejects.toThrow(OWN);
+      expect(await pair.copy.admin.describeTable('t')).toEqual(before);
+      await pair.copy.admin.truncateTable('t');
+      await pair.import();
+      await pair.expectEqual(FIRST);
+    }),
+  );
+
+  test('that did not happen, a copy of the last release gets a field and a map', () =>
+    onPair(async (pair) => {
+      const next = { ...FIRST, fields: { ...WITH_NOTE.fields, m: mapOf(codecs.int) } };
+      await pair.forgetMark();
+      await declareTable(pair.source, next);
+      await pair.night();
+      await pair.expectEqual(next);
+    }));
+
   test('that did not happen, an interrupted import is no write', () =>
     onPair(async (pair) => {
       await interrupt(pair);
