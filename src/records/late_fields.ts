@@ -12,12 +12,10 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { ifValid } from '../io/index.ts';
-import { familyOfName, isJsonObject, readSavedTypes } from '../base/model/index.ts';
+import { LATE_ATTRIBUTE, familyOfName, isJsonObject, readSavedTypes } from '../base/model/index.ts';
 import type { IndexHolder } from '../base/model/index.ts';
 import { familyTtlMs } from './expiry/expiry_rule.ts';
 
-/** Stored in tables: this never changes. */
-export const LATE_ATTRIBUTE = 'CELLAR_LATE_FIELDS';
 const LATE_VERSION = 1;
 
 function storedNames({ attributes }: IndexHolder): string[] {

@@ -6,6 +6,7 @@ import type { Command } from 'commander';
 import { fromStringBinary } from '../../base/cell/index.ts';
 import {
   ROW_KEY_NAME,
+  NO_DECLARATION,
   TYPES_ATTRIBUTE,
   VALUE_TYPES,
   describeLines,
@@ -181,7 +182,7 @@ function addTypes(program: Command, context: CliContext): void {
       await withStore(context, options, async ({ admin }, printer) => {
         if (changes.size > 0) await saveColumnTypes(admin, table, changes);
         if (options.clear === true) {
-          await admin.alterTable({ name: table, METADATA: { [TYPES_ATTRIBUTE]: null } });
+          await admin.alterTable({ name: table, METADATA: NO_DECLARATION });
         }
         const description = await admin.describeTable(table);
         if (hasUnreadableTypes(description)) {

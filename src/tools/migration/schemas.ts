@@ -1,6 +1,6 @@
 /** Creates and aligns the table that receives a copy, on either side. */
 import { withoutFaults } from '../../core/engine/index.ts';
-import { TYPES_ATTRIBUTE, familySettings, parseTableName } from '../../base/model/index.ts';
+import { NO_DECLARATION, familySettings, parseTableName } from '../../base/model/index.ts';
 import type {
   FamilySchema,
   PortableConnection,
@@ -31,7 +31,7 @@ export function specOf({ name, attributes, configuration, families }: TableSchem
   return {
     name,
     // Column types that a replaced table had would misread the cells of the copy.
-    METADATA: { [TYPES_ATTRIBUTE]: null, ...attributes, READONLY: null },
+    METADATA: { ...NO_DECLARATION, ...attributes, READONLY: null },
     CONFIGURATION: configuration,
     families: families.map((family) => ({
       name: family.name,

@@ -1,5 +1,6 @@
 /** A field that was required later hides no record. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { asSentByHBase, changeOf } from '../../../src/base/model/descriptors/changes.ts';
 import { readSavedTypes } from '../../../src/base/model/index.ts';
 import { openToolTable } from '../../../src/records/index.ts';
 import {
@@ -10,6 +11,7 @@ import {
   singleColumnValueFilter,
 } from '../../../src/index.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
+import { specOf } from '../../../src/tools/migration/schemas.ts';
 import { WAYS, reach } from '../../support/ways.ts';
 
 const { long, text } = codecs;
@@ -329,4 +331,22 @@ test.each([
   await declare();
   await db.table('users').put('cy', { 'd:email': 'c@x' });
   await expect((await declare()).get('cy')).rejects.toThrow('lacks the required field plan');
+});
+
+test("an HBase client's schema change that leaves the types keeps the late fields too", async () => {
+  const { db } = await start();
+  const more = { indexes: { byEmail: { on: ['email'] } } };
+  const { declare, described } = await deploy(db, more, [LOOSE, STRICT]);
+  const old = await described();
+  await db.admin.alterTable(changeOf(old, { ...asSentByHBase(old), attributes: {} }));
+  await expect((await declare(STRICT)).get('bo')).rejects.toThrow(LACK);
+});
+
+test('a table that a push or pull replaces has the late fields of its source', async () => {
+  const [{ db: source }, { db: copy }] = [await start(), await start()];
+  await declareTable(source, { name: 'users', fields: STRICT });
+  const { described } = await deploy(copy, {}, [LOOSE, STRICT]);
+  const wanted = await source.admin.describeTable('users');
+  await copy.admin.alterTable(specOf(wanted));
+  expect((await described()).attributes).toEqual(wanted.attributes);
 });

@@ -1,5 +1,5 @@
 /** Converts whole descriptors, as HBase's protocols carry them, to the specs that `Admin` takes. */
-import { TYPES_ATTRIBUTE, familyOfName, isNameOf } from '../saved_types/attribute.ts';
+import { DECLARATION_ATTRIBUTES, familyOfName, isNameOf } from '../saved_types/attribute.ts';
 import {
   INDEX_ATTRIBUTE,
   readIndexes,
@@ -53,9 +53,10 @@ function withOmittedIndexes(old: TableSchema, next: TableSchema): TableSchema {
     parts.every(({ column }) => isNameOf(next, column)),
   );
   const named = new Set(readIndexes(next).map(({ id }) => id));
-  const types = kept.some(({ id }) => !named.has(id)) && {
-    [TYPES_ATTRIBUTE]: old.attributes[TYPES_ATTRIBUTE]!,
-  };
+  const declared = Object.entries(old.attributes).filter(([name]) =>
+    DECLARATION_ATTRIBUTES.includes(name),
+  );
+  const types = kept.some(({ id }) => !named.has(id)) && Object.fromEntries(declared);
   const omitted = old.families.filter(
     ({ name }) => !isNameOf(next, name) && kept.some(({ family }) => family === name),
   );

@@ -43,12 +43,20 @@ import { isValueType, sizeOfType, type ValueType } from './values.ts';
 
 /** Stored in tables: these never change. */
 export const TYPES_ATTRIBUTE = 'CELLAR_TYPES';
+export const LATE_ATTRIBUTE = 'CELLAR_LATE_FIELDS';
 export const ROW_KEY_NAME = 'HBASE_ROW_KEY';
 /** The column of a record's deadline. No field's name has a colon. */
 export const EXPIRY_QUALIFIER = ':expiry';
 export const DATE_VERSION = 2;
 export const INDEX_VERSION = 3;
 export const EXPIRY_VERSION = 4;
+
+/** The attributes that hold a declaration. They are kept, copied and removed together. */
+export const DECLARATION_ATTRIBUTES: readonly string[] = [TYPES_ATTRIBUTE, LATE_ATTRIBUTE];
+/** The `METADATA` of an alter that removes them. */
+export const NO_DECLARATION: Readonly<Record<string, null>> = Object.fromEntries(
+  DECLARATION_ATTRIBUTES.map((name) => [name, null]),
+);
 
 /**
  * A member of `alterTable`'s spec: the change fails with ConstraintException unless the attribute

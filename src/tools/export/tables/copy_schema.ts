@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import {
+  DECLARATION_ATTRIBUTES,
   MEMBERS_BY_NAME,
   TYPES_ATTRIBUTE,
   familyOfName,
@@ -22,7 +23,7 @@ import {
 import type { PortableConnection, TableSchema } from '../../../base/model/index.ts';
 import { withoutFaults } from '../../../core/engine/index.ts';
 import { outlastsTtl } from '../../../core/engine/state/delete_markers.ts';
-import { LATE_ATTRIBUTE, lateFields } from '../../../records/late_fields.ts';
+import { lateFields } from '../../../records/late_fields.ts';
 import { shortDigest } from '../../common/short_digest.ts';
 import { exportedOf, renamedSchema, schemaOfChain, selectedFamilies } from './import_targets.ts';
 import type { Chosen, TargetOptions } from './import_targets.ts';
@@ -117,7 +118,7 @@ export function followChain(
   const attributes = withEntriesOf(
     copy.attributes,
     { ...source.attributes, [TYPES_ATTRIBUTE]: types },
-    [TYPES_ATTRIBUTE, LATE_ATTRIBUTE, ...policy],
+    [...DECLARATION_ATTRIBUTES, ...policy],
   );
   return withBuiltIndexes({ ...copy, attributes, families: [...followed, ...others] }, copy);
 }
