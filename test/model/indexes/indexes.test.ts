@@ -18,4 +18,8 @@ describe.each(WAYS)('on %s', (way) => {
   });
 
   test.each(seeds(40))('program %i reads what a sorted map has', (seed) => runner.run(seed));
+
+  // One shortens the ttl beneath a lapsed field, and the other changes a schema with a late field.
+  if (way === 'open')
+    test.each([114268574, 114268629])('program %i too', (seed) => runner.run(seed));
 });

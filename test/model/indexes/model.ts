@@ -46,8 +46,11 @@ interface Row {
   values: Record<string, Written>;
   /** By column: the values that were overwritten or have expired, and were not deleted. */
   earlier: Record<string, Written[]>;
-  /** Its last write left it without `zip`, so it is no leftover of an expired record. */
-  wasWithoutZip?: boolean;
+  /**
+   * The age of `zip` at its last write; Infinity if it had none. If that is beyond the table's present
+   * ttl, history shows a write without `zip`, and so no leftover of an expired record.
+   */
+  zipAgeMs?: number;
 }
 
 export class Model {
@@ -117,7 +120,7 @@ export class Model {
         : { atMs: this.nowMs, ttl: ttl ?? this.ttl };
       for (const written of Object.values(stored.values)) Object.assign(written, deadline);
     }
-    stored.wasWithoutZip = !('zip' in stored.values);
+    stored.zipAgeMs = this.nowMs - (stored.values['zip']?.atMs ?? -Infinity);
     this.rows.set(row, stored);
     return true;
   }

@@ -173,7 +173,7 @@ export class Program {
     const hasMarks = !this.#valuesExpire && this.#required.length > 0;
     const isAmbiguous = this.#wasRequired && this.#hadTtl && !this.model.isWhole && !hasMarks;
     const mayRefuse = lacking.some(
-      ([, { wasWithoutZip }]) => wasWithoutZip || !isAmbiguous || !this.#valuesExpire,
+      ([, { zipAgeMs }]) => zipAgeMs >= this.model.ttl || !isAmbiguous || !this.#valuesExpire,
     );
     WARNINGS.length = 0;
     const handle = await this.declare(process).catch((error) => {
