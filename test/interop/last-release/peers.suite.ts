@@ -48,7 +48,7 @@ test.each(['open', 'openShared'])("its commands are refused beside this tree's %
   const { cwd } = await hold(ROOT, how);
   for (const line of ['scan t', 'export t out', 'backup create b']) {
     const ended = await runCommand(cwd, `${line} --data db`, {}, LAST);
-    expect(ended).toMatchObject({ status: 1, stderr: expect.stringContaining('protocol 3') });
+    expect(ended).toMatchObject({ status: 1, stderr: expect.stringContaining('protocols differ') });
   }
 });
 
