@@ -53,3 +53,12 @@ test("a put that takes the clock meets no delete of its column's latest version,
   expect(stampsTwice([put(), remove({ versions: [['f', 'b']] })])).toBe(false);
   expect(stampsTwice([put(), remove({ columns: [['f', 'a']] })])).toBe(false);
 });
+
+test('a put that takes the clock meets no increment or append, in any column', () => {
+  const put = (ts) => ({ op: 'put', row: 'r', cells: [{ f: 'f', q: 'a', v: 'v', ts }] });
+  const increment = { op: 'increment', row: 'r', amounts: [['g', 'b', '1']] };
+  const append = { op: 'append', row: 'r', values: [['f', 'b', 'v']] };
+  expect(stampsTwice([increment, put()])).toBe(true);
+  expect(stampsTwice([put(), append])).toBe(true);
+  expect(stampsTwice([put(5), append])).toBe(false);
+});

@@ -39,22 +39,18 @@ export function forgetsMarker(mutations: readonly MutationCommand[], family: str
   return whole > 1 || (whole > 0 && columns.length > 0) || new Set(columns).size < columns.length;
 }
 
-/** Returns the columns that a mutation reads before it takes the clock for them. */
-function columnsRead(mutation: MutationCommand): readonly (readonly string[])[] {
-  if (mutation.op === 'increment') return mutation.amounts;
-  if (mutation.op === 'append') return mutation.values;
-  return mutation.op === 'delete' && mutation.ts === undefined ? (mutation.versions ?? []) : [];
-}
-
-/** Whether a put without a timestamp meets an increment, an append or a delete of the latest version in a column. */
+/**
+ * Whether a put without a timestamp meets a delete of the latest version in its column, or any
+ * increment or append. A DependentColumnFilter compares the timestamps of different columns.
+ */
 export function stampsTwice(mutations: readonly MutationCommand[]): boolean {
-  const put = new Set<string>();
-  const read = new Set<string>();
-  for (const mutation of mutations) {
-    if (mutation.op === 'put') {
-      for (const { f, q, ts } of mutation.cells) if (ts === undefined) put.add(`${f}:${q}`);
-    }
-    for (const [f, q] of columnsRead(mutation)) read.add(`${f}:${q}`);
-  }
-  return [...put].some((column) => read.has(column));
+  const put = mutations
+    .flatMap((mutation) => (mutation.op === 'put' ? mutation.cells : []))
+    .filter(({ ts }) => ts === undefined)
+    .map(({ f, q }) => `${f}:${q}`);
+  return mutations.some((mutation) => {
+    if (mutation.op === 'increment' || mutation.op === 'append') return put.length > 0;
+    if (mutation.op !== 'delete' || mutation.ts !== undefined) return false;
+    return (mutation.versions ?? []).some(([f, q]) => put.includes(`${f}:${q}`));
+  });
 }
