@@ -37,6 +37,7 @@ import { COUNT_STEP, type FeedHost, type TableState, type Watch } from '../engin
 const ENTRY_BYTES = 96;
 /** A wide row is read in parts of this many cells. */
 const SCAN: ScanSpec = normalizeScan({ batch: 1000 });
+const RAW_SCAN: ScanSpec = normalizeScan({ batch: 1000, raw: true, versions: Infinity });
 
 /** Its asynchronous methods throw what a scan throws, and must not overlap. */
 export class RowExpiries {
@@ -112,7 +113,7 @@ export class RowExpiries {
     const { reads, env } = this.#engine;
     const batch = this.#batch;
     return this.#engine.track(async () => {
-      const spec = { ...SCAN, ...rows };
+      const spec = { ...(region.stores.some(hidesUntilExpiry) ? RAW_SCAN : SCAN), ...rows };
       const moment = reads.presentMoment(spec);
       const scanner = reads.openRegion(table, region, spec, moment);
       if (scanner === null) return;
@@ -167,6 +168,10 @@ const hasTags = ({ memstores, files, history }: Store): boolean =>
   memstores.some(({ stats }) => stats.tagCount > 0) ||
   files.some(({ info }) => info.hasTags) ||
   history.some(({ file, dropsByCell }) => file.info.hasTags && !dropsByCell);
+
+/** With NEW_VERSION_BEHAVIOR, a deleted version hides older ones until its own TTL ends. */
+const hidesUntilExpiry = (store: Store): boolean =>
+  store.settings.newVersionBehavior && hasTags(store);
 
 /** Returns the last millisecond of the cell that expires first; Infinity if none does. */
 function firstExpiryMs(result: Result, table: TableState, nowMs: number): number {

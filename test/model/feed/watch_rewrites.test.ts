@@ -46,8 +46,7 @@ const cases = FAMILIES.flatMap((family) => seeds(10).map((seed) => [family, seed
 test.each(cases)('a copy follows rewrites and expiries: %j, seed %i', async (attributes, seed) => {
   const index = FAMILIES.indexOf(attributes);
   const random = seeded(seed * FAMILIES.length + index);
-  // With NEW_VERSION_BEHAVIOR, the expiry of a deleted value can uncover another, unseen by a watch.
-  const hasCellTtls = (seed + index) % 2 === 0 && !attributes.NEW_VERSION_BEHAVIOR;
+  const hasCellTtls = (seed + index) % 2 === 0;
   const clock = new TestClock();
   const env = memoryEnv(clock);
   const after = env.timers.after.bind(env.timers);
