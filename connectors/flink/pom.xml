@@ -11,7 +11,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.cellardb</groupId>
   <artifactId>flink-connector-cellar</artifactId>
-  <version>0.10.0-${revision}</version>
+  <version>0.11.0-${revision}</version>
   <name>Cellar connector for Apache Flink</name>
 
   <licenses>

@@ -1,7 +1,7 @@
 /** The release of this package, and the number of the protocol between its processes. */
 
 /** A test holds it to package.json. */
-export const VERSION = '0.10.0';
+export const VERSION = '0.11.0';
 
 /** What a process tells its peers about itself. On the wire, and in a holder's record. */
 export interface Peer {

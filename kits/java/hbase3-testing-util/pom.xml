@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.cellardb</groupId>
     <artifactId>cellar-kits</artifactId>
-    <version>0.10.0</version>
+    <version>0.11.0</version>
   </parent>
   <artifactId>cellar-hbase3-testing-util</artifactId>
   <name>Cellar in the place of HBase 3's mini cluster</name>

@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.cellardb</groupId>
     <artifactId>cellar-kits</artifactId>
-    <version>0.10.0</version>
+    <version>0.11.0</version>
   </parent>
   <artifactId>cellar-testing</artifactId>
   <name>Cellar for JUnit</name>

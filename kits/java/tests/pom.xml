@@ -19,7 +19,7 @@
   <parent>
     <groupId>io.cellardb</groupId>
     <artifactId>cellar-kits</artifactId>
-    <version>0.10.0</version>
+    <version>0.11.0</version>
   </parent>
   <artifactId>cellar-kits-tests</artifactId>
   <name>Tests of the installed kit</name>
