@@ -35,6 +35,7 @@ export type Filling =
   | 'edits'
   | 'members-cache'
   | 'values'
+  | 'values-cache'
   | 'jobs'
   | 'accounts';
 export type Operation =

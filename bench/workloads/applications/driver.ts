@@ -166,6 +166,8 @@ export class ApplicationDriver {
         return this.#forRows(rows, (row) => store.setBalance(keyOf(row), DEPOSIT));
       case 'values':
         return this.#forRows(rows, put);
+      case 'values-cache':
+        return this.#forRows(rows, (row) => store.get(keyOf(row)));
       case 'jobs':
         await this.#forRows(rows + WAITING_JOBS, put);
         return this.#forRows(rows, (row) => store.delete(keyOf(row)));

@@ -93,7 +93,7 @@ export function planApplications(timing: Timing, scale: Scale): Dataset[] {
     ]),
     dataset('blobs', blobs, 'values of 256 KiB', [
       puts('values'),
-      repeat('gets', 'gets, warm', 'get', []),
+      repeat('gets', 'gets, warm', 'get', [fill('values-cache'), fill('values-cache')]),
       firstGets('get', blobs),
     ]),
     dataset('sessions', records, 'rows, or a new store', [
