@@ -8,7 +8,8 @@ rounds=${1:-3}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 # For OPENS, the flags that HBase's servers need on Java 17.
-. "$root/test/interop/hbase-suite/common.sh"
+home=$root/test/interop/hbase-suite
+. "$home/common.sh"
 unset CELLAR_BIN
 
 npm run --silent --prefix "$root" package -- executable >&2
